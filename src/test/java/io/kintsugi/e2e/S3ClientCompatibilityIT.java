@@ -445,6 +445,16 @@ class S3ClientCompatibilityIT {
     assertThat(clients.mc("stat", remote + "/moved.bin")).contains("19 MiB");
     clients.mc("mirror", remote + "/copy", restored.toString());
     assertSameTree(tree, restored);
+    if (kind == BucketKind.REGULAR) {
+      clients.mc("cp", "--attr", "my-color=red", remote + "/moved.bin", remote + "/t/red.bin");
+      clients.mc("tag", "set", remote + "/moved.bin", "a=b c");
+      assertThat(clients.mc("find", remote, "--metadata", "X-Amz-Meta-My-Color=red").strip())
+          .isEqualTo(remote + "/t/red.bin");
+      assertThat(clients.mc("find", remote, "--tags", "a=b c").strip())
+          .isEqualTo(remote + "/moved.bin");
+      clients.mc("rm", "--force", "--purge", remote + "/t");
+      assertThat(clients.mc("ls", remote)).contains("copy/").doesNotContain("t/");
+    }
     clients.mc("rm", "--recursive", "--force", "--versions", remote);
     assertThat(clients.mc("ls", remote)).isBlank();
   }

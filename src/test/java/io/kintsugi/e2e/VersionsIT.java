@@ -10,12 +10,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
+import software.amazon.awssdk.services.s3.model.ObjectIdentifier;
+import software.amazon.awssdk.services.s3.model.ObjectVersion;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
 /// Tests that noncurrent object versions are retained, listed, scanned and healed (F6).
@@ -51,6 +54,37 @@ class VersionsIT {
         .client()
         .getObjectAsBytes(b -> b.bucket(bucket).key("k").versionId(version))
         .asByteArray();
+  }
+
+  @Test
+  void forcedDeleteRemovesEveryPageOfVersionsAndSoftDeleteRetainsThem() throws Exception {
+    try (var store = new NodeS3Client(node.s3Url())) {
+      var s3 = store.client();
+      createBucket(store, "forced");
+      node.rest().put("/api/v1/buckets/forced", "{\"soft_delete\":\"1d\"}");
+      for (var key : List.of("k", "k", "k-2", "k/last", "k2")) {
+        s3.putObject(b -> b.bucket("forced").key(key), RequestBody.fromString("x"));
+      }
+      var markers =
+          IntStream.range(0, 1000)
+              .mapToObj(i -> ObjectIdentifier.builder().key("k/" + i).build())
+              .toList();
+      s3.deleteObjects(b -> b.bucket("forced").delete(d -> d.objects(markers)));
+      assertThat(s3.listObjectVersions(b -> b.bucket("forced")).isTruncated()).isTrue();
+
+      for (var key : List.of("k", "k".repeat(1024))) {
+        s3.deleteObject(b ->
+            b.bucket("forced")
+                .key(key)
+                .overrideConfiguration(c -> c.putHeader("x-minio-force-delete", "true")));
+      }
+
+      var left = s3.listObjectVersions(b -> b.bucket("forced"));
+      assertThat(left.versions()).extracting(ObjectVersion::key).containsExactly("k-2", "k2");
+      assertThat(left.deleteMarkers()).isEmpty();
+      assertThat(node.rest().get("/api/v1/buckets/forced").at("/usage/retained_bytes").asInt())
+          .isEqualTo(3);
+    }
   }
 
   @Test

@@ -540,7 +540,10 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
       case S3Operation.UploadPartCopy copy -> copyHandlers.copyPart(context, copy);
       case S3Operation.DeleteObject delete -> deleteHandlers.deleteObject(context, delete);
       case S3Operation.DeleteObjects(var bucket) -> deleteHandlers.deleteObjects(context, bucket);
-      case S3Operation.CreateUpload create -> multipartHandlers.create(context, create);
+      case S3Operation.CreateUpload create ->
+          getHandlers
+              .requireUploadCondition(context, create)
+              .compose(_ -> multipartHandlers.create(context, create));
       case S3Operation.CompleteUpload complete -> multipartHandlers.complete(context, complete);
       case S3Operation.AbortUpload abort -> multipartHandlers.abort(context, abort);
       case S3Operation.ListParts list -> multipartHandlers.listParts(context, list);

@@ -16,6 +16,7 @@ import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
@@ -29,6 +30,7 @@ public final class RawS3Client implements AutoCloseable {
 
   final Socket socket;
   private final String host;
+  private List<String> unsignedHeaders = List.of("expect", "transfer-encoding");
   private String region = "us-east-1";
   private String accessKey = S3GatewayFixture.ACCESS_KEY;
   private String secretKey = S3GatewayFixture.SECRET_KEY;
@@ -49,6 +51,11 @@ public final class RawS3Client implements AutoCloseable {
 
   RawS3Client inRegion(String signingRegion) {
     region = signingRegion;
+    return this;
+  }
+
+  RawS3Client signingAllBut(String... headers) {
+    unsignedHeaders = List.of(headers);
     return this;
   }
 
@@ -79,7 +86,7 @@ public final class RawS3Client implements AutoCloseable {
     headers.putAll(extraHeaders);
     var signed =
         new ArrayList<>(headers.keySet().stream().map(n -> n.toLowerCase(Locale.ROOT)).toList());
-    signed.removeIf(name -> name.equals("expect") || name.equals("transfer-encoding"));
+    signed.removeAll(unsignedHeaders);
     signed.sort(null);
     var scope = date + "/" + region + "/s3/aws4_request";
     var signature =

@@ -2,6 +2,7 @@ package io.kintsugi.gateway.s3.auth;
 
 import io.kintsugi.contract.access.LoginFailure;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.gateway.s3.protocol.DeletePreconditions;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.S3Region;
 import io.kintsugi.gateway.s3.protocol.S3RequestHead;
@@ -45,6 +46,10 @@ public final class S3Authenticator {
     }
     if (SigV2Signature.isUsedBy(head)) {
       requireSignatureV2();
+      // Version 2 cannot sign it, so the holder of a URL for one key could purge a whole folder.
+      if (head.header(DeletePreconditions.FORCE_HEADER) != null) {
+        throw SigV4Signature.notSigned(DeletePreconditions.FORCE_HEADER);
+      }
       var signature = SigV2Signature.parse(head, rawPath, hostBucket);
       return verify(
           attempt,

@@ -5,6 +5,7 @@ import io.kintsugi.common.sigv4.SigV4;
 import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
+import io.kintsugi.gateway.s3.protocol.DeletePreconditions;
 import io.kintsugi.gateway.s3.protocol.HttpHeaderFormat;
 import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
@@ -219,16 +220,20 @@ public record SigV4Signature(
       throw malformed(presigned, "the host header must be signed");
     }
     for (var name : head.headers().keySet()) {
-      if (name.startsWith("x-amz-")
+      if ((name.startsWith("x-amz-") || name.equals(DeletePreconditions.FORCE_HEADER))
           && !OPTIONALLY_SIGNED_HEADERS.contains(name)
           && !signedHeaders.contains(name)) {
-        throw S3GatewayException.of(
-            S3ErrorCode.ACCESS_DENIED,
-            "There were headers present in the request which were not signed.",
-            "HeadersNotSigned",
-            name);
+        throw notSigned(name);
       }
     }
+  }
+
+  static S3GatewayException notSigned(String header) {
+    return S3GatewayException.of(
+        S3ErrorCode.ACCESS_DENIED,
+        "There were headers present in the request which were not signed.",
+        "HeadersNotSigned",
+        header);
   }
 
   private static S3GatewayException malformed(boolean presigned, String reason) {
@@ -288,7 +293,8 @@ public record SigV4Signature(
   /// MinIO's clients do not sort the values of a repeated parameter, such as `events`.
   void checkSignature(S3RequestHead head, String payload, byte[] signingKey) {
     if (!signs(canonicalRequest(head, payload), signingKey)
-        && !signs(canonicalRequest(head, payload, /* sortValues= */ false), signingKey)) {
+        && !signs(canonicalRequest(head, payload, /* sortValues= */ false), signingKey)
+        && !signs(canonicalRequest(withOmittedHeaders(head), payload), signingKey)) {
       // Like S3, return the canonical request to help clients debug their signing.
       throw S3GatewayException.of(
           S3ErrorCode.SIGNATURE_DOES_NOT_MATCH,
@@ -298,6 +304,18 @@ public record SigV4Signature(
               "CanonicalRequest",
               canonicalRequest(CanonicalRequestRedactor.redact(head), payload)));
     }
+  }
+
+  /// Adds the headers that a client may sign although they do not arrive: those of the transfer,
+  /// which proxies remove, and those that a presigned URL has in its query. Each value is what the
+  /// gateway acts on anyway, so a signed length never admits a body of another size.
+  private S3RequestHead withOmittedHeaders(S3RequestHead head) {
+    var headers = new LinkedHashMap<>((presigned ? withQueryHeaders(head) : head).headers());
+    headers.putIfAbsent("expect", "100-continue");
+    if (headers.putIfAbsent("transfer-encoding", "chunked") == null) {
+      headers.putIfAbsent("content-length", "0");
+    }
+    return new S3RequestHead(head.method(), head.path(), head.params(), headers);
   }
 
   private boolean signs(String canonicalRequest, byte[] signingKey) {

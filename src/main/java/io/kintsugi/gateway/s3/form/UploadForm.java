@@ -103,6 +103,7 @@ record UploadForm(Map<String, String> fields) {
       } else if (name.equals("tagging")) {
         putHeader(headers, "x-amz-tagging", toTaggingHeader(value));
       } else if (HEADER_FIELDS.contains(name)
+          || name.startsWith("x-minio-")
           || (name.startsWith("x-amz-") && !SIGNATURE_FIELDS.contains(name))) {
         putHeader(headers, name, value);
       }

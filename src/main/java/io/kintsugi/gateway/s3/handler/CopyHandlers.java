@@ -53,7 +53,6 @@ public final class CopyHandlers {
 
   public Future<Void> copyObject(S3RequestContext context, S3Operation.CopyObject copy) {
     var head = context.head();
-    ObjectHeaders.rejectUnsupported(head);
     boolean replacesMetadata = ObjectHeaders.replacesMetadata(head);
     if (!replacesMetadata && isSelfCopy(copy) && !changesSettings(head)) {
       throw S3GatewayException.invalidRequest(
@@ -168,7 +167,6 @@ public final class CopyHandlers {
 
   public Future<Void> copyPart(S3RequestContext context, S3Operation.UploadPartCopy copy) {
     var head = context.head();
-    ObjectHeaders.rejectUnsupported(head);
     var range = RangeHeader.parseCopyRange(head);
     var source = copy.source();
     var response =

@@ -4,34 +4,39 @@ import io.kintsugi.common.authorization.AccessDecision;
 import io.kintsugi.common.authorization.RequestedAction;
 import io.kintsugi.common.authorization.S3Action;
 import io.kintsugi.common.sigv4.SigV4;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.ListVersions;
+import io.kintsugi.contract.catalog.CatalogContract.VersionPage;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.PagingLoop;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.gateway.s3.http.BufferedRequestBody;
 import io.kintsugi.gateway.s3.http.S3Exchange;
 import io.kintsugi.gateway.s3.http.S3RequestContext;
 import io.kintsugi.gateway.s3.protocol.DeletePreconditions;
-import io.kintsugi.gateway.s3.protocol.ObjectHeaders;
 import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.S3Operation;
-import io.kintsugi.gateway.s3.protocol.S3RequestHead;
 import io.kintsugi.gateway.s3.protocol.XmlRequestParser;
 import io.kintsugi.gateway.s3.protocol.XmlRequestParser.DeleteRequest;
 import io.kintsugi.gateway.s3.protocol.XmlRequestParser.RejectedEntry;
 import io.kintsugi.gateway.s3.protocol.XmlWriter;
+import io.kintsugi.gateway.web.TenantScheduler.Lane;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /// Handles DeleteObject and DeleteObjects.
 public final class DeleteHandlers {
   private static final int MAX_DOCUMENT_BYTES = 4 * 1024 * 1024;
+  private static final int PAGE_SIZE = 1000;
 
   private final RuntimeEnvironment env;
 
@@ -40,30 +45,97 @@ public final class DeleteHandlers {
   }
 
   public Future<Void> deleteObject(S3RequestContext context, S3Operation.DeleteObject delete) {
-    var condition = parseCondition(context.head());
+    if (DeletePreconditions.isForced(context.head())) {
+      return deleteAllVersions(context, delete.bucket(), delete.key());
+    }
+    var condition = DeletePreconditions.parse(context.head());
     var key = new CatalogContract.DeleteKey(delete.key(), delete.versionId(), condition);
     return delete(delete.bucket(), List.of(withBypass(context, key)))
         .compose(deleted -> {
-          for (var outcome : deleted.keys()) {
-            var code = outcome.failedCode();
-            if (code != null) {
-              return Future.failedFuture(toError(code));
-            }
-            addVersionHeaders(context.exchange(), outcome);
-          }
+          requireDeleted(deleted).forEach(each -> addVersionHeaders(context.exchange(), each));
           context.exchange().respond(204);
           return Future.succeededFuture();
         });
   }
 
-  /// Rejects unsupported conditions, because ignoring one could delete data that the client meant
-  /// to protect.
-  public static WritePrecondition parseCondition(S3RequestHead head) {
-    ObjectHeaders.rejectUnsupported(head);
-    if (head.header("if-none-match") != null) {
-      throw S3GatewayException.of(S3ErrorCode.NOT_IMPLEMENTED);
+  /// Deletes all versions of a key and of the keys in the folder of that name, as the caller could
+  /// by listing them and deleting each by its id. A failure leaves the earlier pages deleted.
+  private Future<Void> deleteAllVersions(S3RequestContext context, String bucket, String key) {
+    if (context.documents().requireExists().has(BucketDocumentKind.OBJECT_LOCK)) {
+      throw S3GatewayException.invalidRequest(
+          "A forced delete is not allowed in a bucket with Object Lock. Delete versions by their id.");
     }
-    return DeletePreconditions.parse(head);
+    var exchange = context.exchange();
+    var access = exchange.access().bucket();
+    access.require(
+        access.action(S3Action.LIST_BUCKET_VERSIONS, null, null).withListing(key, null, PAGE_SIZE));
+    exchange.turns().assign(context.caller(), Lane.BULK);
+    return SequentialFutures.forEach(
+            key.endsWith("/") ? List.of(key) : List.of(key, key + "/"),
+            name -> deleteVersions(context, bucket, name))
+        .onSuccess(_ -> exchange.respond(204));
+  }
+
+  /// Each page takes a turn of its own, so that a large folder does not hold up other requests.
+  ///
+  /// @param name a key, which is listed before all that start with it, or a folder with its slash
+  private Future<Void> deleteVersions(S3RequestContext context, String bucket, String name) {
+    Predicate<String> selected = key -> name.endsWith("/") || key.equals(name);
+    return PagingLoop.<ListVersions, VersionPage>forEach(
+        next -> {
+          var first = new ListVersions(bucket, name, null, null, null, PAGE_SIZE);
+          context.exchange().turns().release();
+          return context
+              .exchange()
+              .awaitTurn()
+              .compose(_ -> context.exchange().requireStillAuthorized())
+              .compose(_ ->
+                  env.bus().request(CatalogContract.LIST_VERSIONS, next == null ? first : next));
+        },
+        page ->
+            page.nextKey() == null || !selected.test(page.nextKey())
+                ? null
+                : new ListVersions(
+                    bucket, name, null, page.nextKey(), page.nextVersion(), PAGE_SIZE),
+        page ->
+            deletePage(
+                context,
+                bucket,
+                page.versions().stream()
+                    .filter(version -> selected.test(version.key()))
+                    .map(version ->
+                        new CatalogContract.DeleteKey(
+                            version.key(), version.publicId(), WritePrecondition.NONE))
+                    .toList()));
+  }
+
+  /// Deletes nothing unless the caller may delete all of the versions.
+  private Future<?> deletePage(
+      S3RequestContext context, String bucket, List<CatalogContract.DeleteKey> versions) {
+    if (versions.isEmpty()) {
+      return Future.succeededFuture();
+    }
+    var access = context.exchange().access().bucket();
+    access.expectDecisions(versions.size());
+    return context
+        .exchange()
+        .compute(() -> {
+          versions.forEach(version -> access.require(toAction(context, version)));
+          return versions;
+        })
+        .compose(allowed -> delete(bucket, allowed))
+        .map(DeleteHandlers::requireDeleted);
+  }
+
+  private static List<CatalogContract.DeletedKey> requireDeleted(
+      CatalogContract.DeleteResult result) {
+    for (var outcome : result.keys()) {
+      var code = outcome.failedCode();
+      if (code != null) {
+        throw toError(code);
+      }
+    }
+    return result.keys();
   }
 
   private static void addVersionHeaders(S3Exchange exchange, CatalogContract.DeletedKey outcome) {

@@ -157,6 +157,30 @@ public final class GetHandlers {
         .mapEmpty();
   }
 
+  /// Evaluates the conditions of CreateMultipartUpload, which MinIO's clients do not repeat when
+  /// they complete the upload.
+  public Future<?> requireUploadCondition(
+      S3RequestContext context, S3Operation.CreateUpload create) {
+    var condition = ReadPreconditions.parseWriteCondition(context.head());
+    if (condition.equals(WritePrecondition.NONE)) {
+      return Future.succeededFuture();
+    }
+    var access = context.exchange().access().bucket();
+    var get = new S3Operation.GetObject(create.bucket(), create.key(), null, null, true);
+    return access
+        .requireReadForPrecondition(access.target().withPrecondition(condition))
+        .compose(_ -> objectSource.head(context.exchange(), get))
+        .transform(found -> {
+          if (found.failed()
+              && S3GatewayException.from(found.cause()).code() != S3ErrorCode.NO_SUCH_KEY) {
+            return Future.failedFuture(found.cause());
+          }
+          return condition.matchesEtag(found.succeeded() ? found.result().info().etag() : null)
+              ? Future.succeededFuture()
+              : Future.failedFuture(WritePrecondition.notMet(create.key(), found.succeeded()));
+        });
+  }
+
   private Future<CatalogContract.ObjectHead> find(
       S3RequestContext context, S3Operation.GetObject get) {
     return objectSource

@@ -45,7 +45,6 @@ public final class MultipartHandlers {
   }
 
   public Future<Void> create(S3RequestContext context, S3Operation.CreateUpload create) {
-    ObjectHeaders.rejectUnsupported(context.head());
     var info =
         ObjectHeaders.parseUploadInfo(context.head(), env.clock().instant())
             .withAttributes(NewVersionAttributes.of(context));

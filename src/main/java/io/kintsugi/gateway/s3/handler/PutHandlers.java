@@ -63,7 +63,6 @@ public final class PutHandlers {
 
   public Future<Void> putObject(S3RequestContext context, S3Operation.PutObject put) {
     var head = context.head();
-    ObjectHeaders.rejectUnsupported(head);
     long size = context.payloadBytes();
     var attributes = NewVersionAttributes.of(context);
     var encryption = RequestEncryption.forNewObject(context);

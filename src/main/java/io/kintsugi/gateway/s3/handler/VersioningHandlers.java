@@ -32,9 +32,6 @@ public final class VersioningHandlers {
   }
 
   public Future<Void> put(S3RequestContext context, String bucket) {
-    if (context.head().header("x-amz-mfa") != null) {
-      throw XmlRequestParser.mfaDeleteUnsupported();
-    }
     return BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, true)
         .map(XmlRequestParser::parseVersioning)
         .onSuccess(status -> context.exchange().describeChange("status=" + status))

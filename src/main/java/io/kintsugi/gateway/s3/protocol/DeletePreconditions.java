@@ -9,7 +9,14 @@ import org.jspecify.annotations.Nullable;
 /// Parses the conditions of DeleteObject and of each entry in DeleteObjects.
 @Pure
 public final class DeletePreconditions {
+  /// MinIO's header that deletes all versions of a key and of the keys in the folder of that name.
+  public static final String FORCE_HEADER = "x-minio-force-delete";
+
   private DeletePreconditions() {}
+
+  public static boolean isForced(S3RequestHead head) {
+    return "true".equalsIgnoreCase(head.header(FORCE_HEADER));
+  }
 
   public static WritePrecondition parse(S3RequestHead head) {
     return parse(

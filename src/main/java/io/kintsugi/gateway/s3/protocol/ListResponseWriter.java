@@ -7,6 +7,7 @@ import io.kintsugi.core.Pure;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Writes the XML responses of ListObjects, ListObjectsV2 and ListObjectVersions.
@@ -58,7 +59,10 @@ public final class ListResponseWriter {
   }
 
   public static XmlWriter writeV2(
-      S3Operation.ListObjectsV2 list, CatalogContract.ObjectPage page, BucketAccessRules rules) {
+      S3Operation.ListObjectsV2 list,
+      CatalogContract.ObjectPage page,
+      BucketAccessRules rules,
+      Map<CatalogContract.ListedObject, ListedMetadata> metadata) {
     var listOptions = list.listOptions();
     boolean encoded = listOptions.urlEncoded();
     var next = page.nextAfter();
@@ -71,6 +75,7 @@ public final class ListResponseWriter {
     for (var object : page.objects()) {
       xml.open("Contents");
       writeObject(xml, object, encoded);
+      metadata.getOrDefault(object, ListedMetadata.NONE).write(xml);
       if (list.fetchOwner()) {
         writeOwner(xml, "Owner", rules.objectOwner(object.owner()));
       }
@@ -82,7 +87,8 @@ public final class ListResponseWriter {
   public static XmlWriter writeVersions(
       S3Operation.ListObjectVersions list,
       CatalogContract.VersionPage page,
-      BucketAccessRules rules) {
+      BucketAccessRules rules,
+      Map<CatalogContract.ListedVersion, ListedMetadata> metadata) {
     var listOptions = list.listOptions();
     boolean encoded = listOptions.urlEncoded();
     var marker = list.keyMarker();
@@ -104,6 +110,7 @@ public final class ListResponseWriter {
         xml.put("ETag", ObjectHeaders.quote(version.etag()))
             .put("Size", version.sizeBytes())
             .put("StorageClass", ObjectHeaders.storageClass(version.storageClass()));
+        metadata.getOrDefault(version, ListedMetadata.NONE).write(xml);
       }
       writeOwner(xml, "Owner", rules.objectOwner(version.owner()));
       xml.close();

@@ -28,7 +28,7 @@ public final class ObjectHeaders {
 
   private static final String DEFAULT_STORAGE_CLASS = "STANDARD";
   private static final String DEFAULT_TYPE = "binary/octet-stream";
-  private static final List<String> STORED_HEADERS =
+  static final List<String> STORED_HEADERS =
       List.of(
           "cache-control",
           "content-disposition",
@@ -46,9 +46,6 @@ public final class ObjectHeaders {
           "content-language",
           "expires");
 
-  /// Headers of unsupported features are rejected instead of ignored.
-  private static final List<String> UNSUPPORTED_PREFIXES = List.of("x-amz-write-offset-bytes");
-
   /// The classes with immediate access. They are stored and reported, but all behave alike.
   private static final Set<String> STORAGE_CLASSES =
       Set.of(
@@ -60,20 +57,6 @@ public final class ObjectHeaders {
           "GLACIER_IR");
 
   private ObjectHeaders() {}
-
-  public static void rejectUnsupported(S3RequestHead head) {
-    for (var name : head.headers().keySet()) {
-      for (var prefix : UNSUPPORTED_PREFIXES) {
-        if (name.startsWith(prefix)) {
-          throw S3GatewayException.of(
-              S3ErrorCode.NOT_IMPLEMENTED,
-              "A header you provided implies functionality that is not implemented.",
-              "Header",
-              name);
-        }
-      }
-    }
-  }
 
   /// Returns the stored headers that a copy never takes from its source.
   private static Map<String, String> parseUninheritedHeaders(S3RequestHead head) {

@@ -2,14 +2,31 @@ package io.kintsugi.gateway.s3.protocol;
 
 import io.kintsugi.core.Pure;
 import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
 
 /// Rejects headers and query parameters that an operation would otherwise ignore, where ignoring
 /// them would do something else than the client asked for.
+///
+/// `RequestOptionsTest` walks Amazon's model of S3, so that none of its options is forgotten. MinIO
+/// has no such model, so every option with its prefix is refused unless it is listed here.
 @Pure
 final class RequestOptionValidator {
+  private static final String MINIO_PREFIX = "x-minio-";
+
+  /// MinIO's flags, and the operations that accept them.
+  private static final Map<String, Set<Class<?>>> MINIO_FLAGS =
+      Map.of(
+          DeletePreconditions.FORCE_HEADER,
+          Set.of(S3Operation.DeleteObject.class, S3Operation.DeleteBucket.class),
+          "x-minio-force-create",
+          Set.of(S3Operation.CreateBucket.class));
+
   private RequestOptionValidator() {}
 
   static void validate(S3RequestHead head, S3Operation operation) {
+    rejectMinioOptions(head, operation);
+    rejectHeaders(head, "x-amz-mfa", "x-amz-write-offset-bytes");
     if (!head.method().equals("GET") && !head.method().equals("HEAD")) {
       rejectUnknownSubResource(head);
     }
@@ -26,8 +43,11 @@ final class RequestOptionValidator {
               "Cannot specify both Range header and partNumber query parameter.");
         }
       }
-      case S3Operation.PutObject _, S3Operation.CreateUpload _, S3Operation.CompleteUpload _ ->
-          validateWrite(head);
+      case S3Operation.PutObject _ -> {
+        validateWrite(head);
+        rejectFlag(head, "x-amz-meta-snowball-auto-extract");
+      }
+      case S3Operation.CreateUpload _, S3Operation.CompleteUpload _ -> validateWrite(head);
       case S3Operation.CopyObject _ -> {
         validateWrite(head);
         var range = head.header("x-amz-copy-source-range");
@@ -36,17 +56,38 @@ final class RequestOptionValidator {
               "Only UploadPartCopy can copy a range.", "x-amz-copy-source-range", range);
         }
       }
-      case S3Operation.DeleteObject _ ->
-          rejectHeaders(head, "x-amz-mfa", "if-modified-since", "if-unmodified-since");
-      case S3Operation.DeleteObjects _ ->
-          rejectHeaders(
-              head,
-              "x-amz-mfa",
-              "if-match",
-              "x-amz-if-match-size",
-              "x-amz-if-match-last-modified-time");
+      case S3Operation.DeleteObject _ -> {
+        rejectHeaders(head, "if-none-match", "if-modified-since", "if-unmodified-since");
+        if (DeletePreconditions.isForced(head)) {
+          rejectParam(head, "versionId", "A forced delete does not accept a version-id.");
+          rejectDeleteConditions(head);
+        }
+      }
+      case S3Operation.DeleteObjects _ -> rejectDeleteConditions(head);
       default -> {}
     }
+  }
+
+  private static void rejectMinioOptions(S3RequestHead head, S3Operation operation) {
+    for (var name : head.headers().keySet()) {
+      if (name.startsWith(MINIO_PREFIX)) {
+        if (MINIO_FLAGS.getOrDefault(name, Set.of()).contains(operation.getClass())) {
+          requireBoolean(head, name);
+        } else {
+          rejectFlag(head, name);
+        }
+      }
+    }
+    for (var param : head.params()) {
+      if (param.name().toLowerCase(Locale.ROOT).startsWith(MINIO_PREFIX)) {
+        throw S3GatewayException.notImplemented(
+            "The parameter " + param.name() + " is not implemented.");
+      }
+    }
+  }
+
+  private static void rejectDeleteConditions(S3RequestHead head) {
+    rejectHeaders(head, "if-match", "x-amz-if-match-size", "x-amz-if-match-last-modified-time");
   }
 
   /// A parameter without a value names a sub-resource. `DELETE /bucket?unknown` must not delete the
@@ -64,6 +105,7 @@ final class RequestOptionValidator {
 
   private static void validateNewBucket(S3RequestHead head, String bucket) {
     S3NameValidator.rejectReservedBucket(bucket);
+    requireBoolean(head, "x-amz-bucket-object-lock-enabled");
     if (!"global".equals(head.header("x-amz-bucket-namespace"))) {
       rejectHeaders(head, "x-amz-bucket-namespace");
     }
@@ -77,6 +119,29 @@ final class RequestOptionValidator {
         "if-unmodified-since",
         "x-amz-if-match-size",
         "x-amz-if-match-last-modified-time");
+    // MinIO takes metadata, tags and the storage class from the query of any request.
+    if (!head.hasParam("X-Amz-Signature") && !head.hasParam("Signature")) {
+      for (var param : head.params()) {
+        var name = param.name().toLowerCase(Locale.ROOT);
+        if (name.startsWith("x-amz-") && !param.value().equals(head.header(name))) {
+          throw S3GatewayException.notImplemented(
+              "Only a presigned URL can have " + name + " in its query. Send it as a header.");
+        }
+      }
+    }
+  }
+
+  private static void requireBoolean(S3RequestHead head, String name) {
+    var value = head.header(name);
+    if (value != null && !value.equalsIgnoreCase("true") && !value.equalsIgnoreCase("false")) {
+      throw S3GatewayException.invalidArgument(name + " must be true or false.", name, value);
+    }
+  }
+
+  private static void rejectFlag(S3RequestHead head, String name) {
+    if (!"false".equalsIgnoreCase(head.header(name))) {
+      rejectHeaders(head, name);
+    }
   }
 
   private static void rejectParam(S3RequestHead head, String name, String message) {
@@ -91,7 +156,7 @@ final class RequestOptionValidator {
       if (head.header(name) != null) {
         throw S3GatewayException.of(
             S3ErrorCode.NOT_IMPLEMENTED,
-            "A header you provided implies functionality that is not implemented.",
+            "The header " + name + " implies functionality that is not implemented.",
             "Header",
             name);
       }

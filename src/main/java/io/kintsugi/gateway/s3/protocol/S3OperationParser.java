@@ -68,7 +68,12 @@ public final class S3OperationParser {
           "replication-check",
           "replication-metrics",
           "replication-reset",
+          "replication-reset-cancel",
           "replication-reset-status",
+          "minio-inventory",
+          "qos",
+          "qos-metrics",
+          "max-directory-buckets",
           "metadataAnnotationTable",
           "mdsearch",
           "usage",
@@ -92,7 +97,9 @@ public final class S3OperationParser {
     }
     var path = head.path().substring(1);
     if (hostBucket == null && path.isEmpty()) {
-      return parseServiceOperation(head);
+      var operation = parseServiceOperation(head);
+      RequestOptionValidator.validate(head, operation);
+      return operation;
     }
     int slash = path.indexOf('/');
     var bucket = hostBucket != null ? hostBucket : slash < 0 ? path : path.substring(0, slash);
@@ -333,10 +340,11 @@ public final class S3OperationParser {
 
   private static S3Operation.ListOptions parseListOptions(S3RequestHead head, String maxParam) {
     var prefix = head.param("prefix");
+    int limit = ListedMetadata.isRequested(head) ? ListedMetadata.MAX_PAGE_SIZE : MAX_PAGE_SIZE;
     return new S3Operation.ListOptions(
         prefix == null ? "" : S3NameValidator.validateKey(prefix),
         emptyToNull(head.param("delimiter")),
-        Math.min(MAX_PAGE_SIZE, parseInt(head, maxParam, MAX_PAGE_SIZE)),
+        Math.min(limit, parseInt(head, maxParam, MAX_PAGE_SIZE)),
         urlEncoded(head));
   }
 

@@ -11,6 +11,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.MissingResourceException;
+import java.util.Set;
 import javax.xml.stream.XMLStreamException;
 import javax.xml.stream.XMLStreamReader;
 import org.jspecify.annotations.Nullable;
@@ -23,6 +24,9 @@ public final class XmlRequestParser {
 
   /// An entry, its fields and one element for each checksum algorithm.
   private static final int MAX_ELEMENTS_PER_ENTRY = 16;
+
+  private static final Set<String> DELETED_OBJECT_ELEMENTS =
+      Set.of("Key", "VersionId", "ETag", "Size", "LastModifiedTime");
 
   /// The body of DeleteObjects.
   ///
@@ -46,12 +50,7 @@ public final class XmlRequestParser {
       return null;
     }
     var root = new RootElement("CreateBucketConfiguration", document, MAX_SETTINGS_ELEMENTS);
-    for (var element : List.of("Location", "Bucket")) {
-      if (root.children(element).stream().anyMatch(leaves -> !leaves.isEmpty())) {
-        throw S3GatewayException.notImplemented(
-            "The " + element + " element of CreateBucketConfiguration is not implemented.");
-      }
-    }
+    root.rejectOthers("LocationConstraint", "Tags");
     var text = root.values.get("LocationConstraint");
     return text == null || text.isBlank() ? null : text.strip();
   }
@@ -59,10 +58,7 @@ public final class XmlRequestParser {
   /// Returns the requested versioning status, `Enabled` or `Suspended`.
   public static String parseVersioning(byte[] document) {
     var root = new RootElement("VersioningConfiguration", document, MAX_SETTINGS_ELEMENTS);
-    var mfaDelete = root.values.getOrDefault("MfaDelete", "").strip();
-    if (!mfaDelete.isEmpty() && !mfaDelete.equalsIgnoreCase("Disabled")) {
-      throw mfaDeleteUnsupported();
-    }
+    root.rejectOthers("Status");
     var status = root.values.get("Status");
     if (status == null) {
       throw S3GatewayException.of(S3ErrorCode.ILLEGAL_VERSIONING);
@@ -73,12 +69,9 @@ public final class XmlRequestParser {
     };
   }
 
-  public static S3GatewayException mfaDeleteUnsupported() {
-    return S3GatewayException.notImplemented("MFA delete is not implemented.");
-  }
-
   public static DeleteRequest parseDelete(byte[] document) {
     var root = new RootElement("Delete", document, MAX_KEYS * MAX_ELEMENTS_PER_ENTRY);
+    root.rejectOthers("Object", "Quiet");
     var keys = new ArrayList<CatalogContract.DeleteKey>();
     var rejected = new ArrayList<RejectedEntry>();
     var objects = root.children("Object");
@@ -92,6 +85,12 @@ public final class XmlRequestParser {
         if (key.isEmpty()) {
           throw S3GatewayException.invalidArgument("The key must not be empty.");
         }
+        // Without a misspelled version id or condition, another version would be deleted.
+        object.forEach((name, text) -> {
+          if (!DELETED_OBJECT_ELEMENTS.contains(name) && !text.isBlank()) {
+            throw notImplemented(name);
+          }
+        });
         keys.add(
             new CatalogContract.DeleteKey(
                 S3NameValidator.validateKey(key),
@@ -170,9 +169,13 @@ public final class XmlRequestParser {
     throw S3GatewayException.invalidArgument("Part number must be between 1 and 10000.");
   }
 
+  private static S3GatewayException notImplemented(String element) {
+    return S3GatewayException.notImplemented("The element " + element + " is not implemented.");
+  }
+
   /// A root element with two levels of children, which suffices for all supported requests.
   private static final class RootElement {
-    private record Child(String name, Map<String, String> leaves) {}
+    private record Child(String name, String text, Map<String, String> leaves) {}
 
     private final Map<String, String> values = new HashMap<>();
     private final List<Child> children = new ArrayList<>();
@@ -206,7 +209,7 @@ public final class XmlRequestParser {
             var name = path.pop();
             if (path.size() == 1) {
               values.put(name, text.toString());
-              children.add(new Child(name, Map.copyOf(leaves)));
+              children.add(new Child(name, text.toString(), Map.copyOf(leaves)));
               leaves.clear();
             } else if (path.size() == 2) {
               leaves.put(name, text.toString());
@@ -214,6 +217,16 @@ public final class XmlRequestParser {
             text.setLength(0);
           }
           default -> {}
+        }
+      }
+    }
+
+    /// Refuses every other child, unless it is empty or turns its feature off.
+    void rejectOthers(String... supported) {
+      for (var child : children) {
+        if (!List.of(supported).contains(child.name())
+            && !(child.leaves().isEmpty() && child.text().strip().matches("(?i)|false|disabled"))) {
+          throw notImplemented(child.name());
         }
       }
     }

@@ -53,6 +53,10 @@ record StsRequest(
       if (param.name().startsWith("PolicyArns.")) {
         throw invalid("PolicyArns is not supported. Pass the document as Policy.");
       }
+      if (param.name().matches("SerialNumber|TokenCode|ProvidedContexts\\..*")
+          && !param.value().isEmpty()) {
+        throw invalid("MFA codes and ProvidedContexts cannot be verified. Leave them out.");
+      }
     }
     var action = values.get("Action");
     if (action == null) {

@@ -60,7 +60,6 @@ public final class TreeCopyHandlers {
 
   public Future<Void> copyObject(S3RequestContext context, S3Operation.CopyObject copy) {
     var head = context.head();
-    ObjectHeaders.rejectUnsupported(head);
     boolean replacesMetadata = ObjectHeaders.replacesMetadata(head);
     var source = copy.source();
     boolean selfCopy = source.bucket().equals(copy.bucket()) && source.key().equals(copy.key());
@@ -176,7 +175,6 @@ public final class TreeCopyHandlers {
   public Future<Void> copyPart(
       S3RequestContext context, S3Operation.UploadPartCopy copy, String bucket, String key) {
     var head = context.head();
-    ObjectHeaders.rejectUnsupported(head);
     var range = RangeHeader.parseCopyRange(head);
     var copied =
         env.bus()

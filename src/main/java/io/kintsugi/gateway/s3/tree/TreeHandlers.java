@@ -10,6 +10,7 @@ import io.kintsugi.gateway.s3.handler.GetHandlers;
 import io.kintsugi.gateway.s3.handler.ListHandlers;
 import io.kintsugi.gateway.s3.handler.ObjectAclHandlers;
 import io.kintsugi.gateway.s3.http.S3RequestContext;
+import io.kintsugi.gateway.s3.protocol.DeletePreconditions;
 import io.kintsugi.gateway.s3.protocol.ObjectLockFormat;
 import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
@@ -86,10 +87,14 @@ public final class TreeHandlers {
       case S3Operation.ListUploads list -> multipartHandlers.listUploads(context, list);
       case S3Operation.PutObject put -> writeHandlers.put(context, put);
       case S3Operation.CopyObject copy -> copyHandlers.copyObject(context, copy);
+      case S3Operation.DeleteObject _ when DeletePreconditions.isForced(context.head()) ->
+          throw S3GatewayException.notImplemented(
+              "Trees do not support a forced delete. Use 'mc rm --recursive --force'.");
       case S3Operation.DeleteObject delete -> writeHandlers.delete(context, delete);
       case S3Operation.DeleteObjects(var bucket) -> writeHandlers.deleteMany(context, bucket);
       case S3Operation.CreateUpload create ->
           requireWritable(create.bucket(), create.key())
+              .compose(_ -> getHandlers.requireUploadCondition(context, create))
               .compose(_ -> multipartHandlers.create(context, create));
       case S3Operation.UploadPart put -> multipartHandlers.uploadPart(context, put);
       case S3Operation.UploadPartCopy copy -> multipartHandlers.copyPart(context, copy);

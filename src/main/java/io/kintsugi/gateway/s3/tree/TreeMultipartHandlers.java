@@ -44,8 +44,6 @@ public final class TreeMultipartHandlers {
   }
 
   Future<Void> create(S3RequestContext context, S3Operation.CreateUpload create) {
-    ObjectHeaders.rejectUnsupported(context.head());
-
     var info = ObjectHeaders.parseUploadInfo(context.head(), env.clock().instant());
     return staging
         .create(

@@ -166,7 +166,8 @@ record TreeObjectSource(RuntimeEnvironment env) implements ObjectSource {
                   list,
                   new CatalogContract.VersionPage(
                       versions, page.commonPrefixes(), next, next == null ? null : NULL_VERSION),
-                  exchange.access().rules()));
+                  exchange.access().rules(),
+                  Map.of()));
         })
         .mapEmpty();
   }

@@ -18,6 +18,7 @@ import io.kintsugi.gateway.s3.handler.DeleteHandlers;
 import io.kintsugi.gateway.s3.handler.PutHandlers;
 import io.kintsugi.gateway.s3.http.S3Exchange;
 import io.kintsugi.gateway.s3.http.S3RequestContext;
+import io.kintsugi.gateway.s3.protocol.DeletePreconditions;
 import io.kintsugi.gateway.s3.protocol.ObjectHeaders;
 import io.kintsugi.gateway.s3.protocol.ReadPreconditions;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
@@ -46,7 +47,6 @@ public final class TreeWriteHandlers {
 
   Future<Void> put(S3RequestContext context, S3Operation.PutObject put) {
     var head = context.head();
-    ObjectHeaders.rejectUnsupported(head);
     long size = context.payloadBytes();
     var info = ObjectHeaders.parseInfo(head, size, env.clock().instant());
     return putHandlers
@@ -89,7 +89,7 @@ public final class TreeWriteHandlers {
 
   Future<Void> delete(S3RequestContext context, S3Operation.DeleteObject delete) {
     TreeObjectSource.requireNoVersion(delete.versionId());
-    var condition = DeleteHandlers.parseCondition(context.head());
+    var condition = DeletePreconditions.parse(context.head());
     return delete(delete.bucket(), List.of(new DeleteEntry(delete.key(), condition)))
         .compose(deleted -> {
           for (var outcome : deleted.entries()) {

@@ -31,6 +31,8 @@ class StsRequestTest {
     "Action=AssumeRole&DurationSeconds=31536001, ValidationError",
     "Action=AssumeRole&DurationSeconds=99999999999999999999, ValidationError",
     "Action=AssumeRole&PolicyArns.member.1.arn=readonly, ValidationError",
+    "Action=AssumeRole&SerialNumber=device&TokenCode=123456, ValidationError",
+    "Action=AssumeRole&ProvidedContexts.member.1.ProviderArn=a, ValidationError",
     "Action=AssumeRole&Policy=&Policy=x, ValidationError",
     "Action=AssumeRole&Policy={, MalformedPolicyDocument",
     "Action=AssumeRole&Policy=+, MalformedPolicyDocument",
