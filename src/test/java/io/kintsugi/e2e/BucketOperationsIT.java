@@ -329,11 +329,33 @@ class BucketOperationsIT {
     assertFails(412, () -> put("k", "x", b -> b.ifMatch(first)));
     assertFails(304, () -> s3.getObjectAsBytes(b -> b.bucket(bucket).key("k").ifNoneMatch(second)));
     assertFails(412, () -> s3.deleteObject(b -> b.bucket(bucket).key("k").ifMatch(first)));
+    assertFails(412, () -> startUploadIf("k", "If-None-Match", "*"));
+    assertFails(404, () -> startUploadIf("none", "If-Match", second));
+    startUploadIf("k", "If-Match", second);
+    startUploadIf("none", "If-None-Match", "*");
     assertThat(get("k")).isEqualTo("2");
 
     s3.deleteObject(b -> b.bucket(bucket).key("k").ifMatch(second));
 
     assertFails(404, () -> head("k"));
+  }
+
+  private void startUploadIf(String key, String header, String etag) {
+    s3.createMultipartUpload(
+        b -> b.bucket(bucket).key(key).overrideConfiguration(c -> c.putHeader(header, etag)));
+  }
+
+  @Test
+  void treeRefusesForcedDelete() throws Exception {
+    bucket = createBucket(BucketKind.TREE);
+    put("folder/k", "x");
+    assertFails(
+        501,
+        () ->
+            s3.deleteObject(b ->
+                b.bucket(bucket)
+                    .key("folder")
+                    .overrideConfiguration(c -> c.putHeader("x-minio-force-delete", "true"))));
   }
 
   @ParameterizedTest
