@@ -93,7 +93,7 @@ class S3VersioningTest {
                     .versioningConfiguration(v ->
                         v.status(BucketVersioningStatus.ENABLED).mfaDelete(MFADelete.ENABLED))))
         .satisfies(error(501, "NotImplemented"))
-        .hasMessageContaining("MFA delete");
+        .hasMessageContaining("MfaDelete");
     assertThatThrownBy(() ->
             s3.putBucketVersioning(b ->
                 b.bucket(bucket)
