@@ -156,6 +156,34 @@ class BucketAuthorizationIT {
   }
 
   @Test
+  void missingKeyIsRevealedUnderAnAccessPolicyUnlessTheObjectWouldDecide() {
+    ann.putBucketVersioning(
+        r -> r.bucket(bucket).versioningConfiguration(v -> v.status("Enabled")));
+    ann.deleteObject(r -> r.bucket(bucket).key("public/a"));
+    var policy =
+        """
+        {"Statement": [
+          {"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::*/public/*"},
+          {"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::*/tagged/*",
+           "Condition": {"StringNotEquals": {"s3:ExistingObjectTag/class": "secret"}}}]}
+        """;
+    var grants = JsonObject.of(bucket, "read");
+    var reader = createKey(JsonObject.of("user", "bob", "grants", grants, "policy", policy));
+
+    assertThat(read(reader, "public/missing")).isEqualTo("NoSuchKey");
+    assertThat(read(reader, "tagged/missing")).isEqualTo(DENIED);
+    assertThat(read(reader, "secret/missing")).isEqualTo(DENIED);
+    assertThatThrownBy(() -> reader.headObject(r -> r.bucket(bucket).key("public/a")))
+        .isInstanceOfSatisfying(
+            S3Exception.class,
+            deleted -> {
+              assertThat(deleted.statusCode()).isEqualTo(404);
+              assertThat(deleted.awsErrorDetails().sdkHttpResponse().headers())
+                  .doesNotContainKeys("x-amz-delete-marker", "x-amz-version-id");
+            });
+  }
+
+  @Test
   void newBucketIgnoresPublicAclsUntilItsOwnerAllowsThem() {
     bucket = "fresh";
     admin("PUT", "/api/v1/buckets/fresh", JsonObject.of());
@@ -1258,7 +1286,11 @@ class BucketAuthorizationIT {
   }
 
   private S3Client createKey(String user, JsonObject grants) {
-    var key = admin("POST", "/api/v1/keys", JsonObject.of("user", user, "grants", grants));
+    return createKey(JsonObject.of("user", user, "grants", grants));
+  }
+
+  private S3Client createKey(JsonObject request) {
+    var key = admin("POST", "/api/v1/keys", request);
     var credentials =
         AwsBasicCredentials.create(key.getString("access_key"), key.getString("secret_key"));
     clients.add(new NodeS3Client(node.s3Url(), StaticCredentialsProvider.create(credentials)));

@@ -239,6 +239,12 @@ public final class BucketAccess {
     }
   }
 
+  /// Returns whether the caller has an access policy, and was allowed the target whatever its object
+  /// is. A refusal would tell such a caller that the key is missing, just as "not found" does.
+  public boolean isAllowedAnyObjectUnderPolicy() {
+    return principal.hasPolicies() && !dependsOnObject;
+  }
+
   /// Returns the tag attributes that the target, a copy, takes from its source. They are none if
   /// the caller may not read them, and are authorized like tags in the request.
   public Map<String, String> authorizeCopiedTags(

@@ -151,15 +151,18 @@ public final class RequestAccess {
         action -> action.withAttributes(attributes).withStep(Step.COMPLETE_OPERATION));
   }
 
-  /// Replaces "not found" with AccessDenied for a caller who may not list the key.
+  /// Replaces "not found" with AccessDenied for a caller who may not list the key. As in MinIO,
+  /// callers with an access policy keep it, but do not learn that the key once existed.
   public S3GatewayException concealMissingKey(S3GatewayException error) {
     boolean missing =
         error.code() == S3ErrorCode.NO_SUCH_KEY
             || error.code() == S3ErrorCode.NO_SUCH_VERSION
             || error.elements().containsKey(S3GatewayException.DELETE_MARKER);
-    return !missing || object().mayListKey()
-        ? error
-        : S3GatewayException.of(S3ErrorCode.ACCESS_DENIED);
+    if (!missing || object().mayListKey()) {
+      return error;
+    }
+    return S3GatewayException.of(
+        object().isAllowedAnyObjectUnderPolicy() ? error.code() : S3ErrorCode.ACCESS_DENIED);
   }
 
   void setSource(BucketAccess access) {
