@@ -172,6 +172,19 @@ class S3VerticleTest {
         .isEqualTo(5);
   }
 
+  @Test
+  void servesTheLastBytesOfAnEmptyObject() {
+    put("k", bytes(0));
+
+    var tail = s3.getObjectAsBytes(b -> b.bucket(bucket).key("k").range("bytes=-7"));
+    assertThat(tail.response().sdkHttpResponse().statusCode()).isEqualTo(200);
+    assertThat(tail.asByteArray()).isEmpty();
+    assertThat(s3.headObject(b -> b.bucket(bucket).key("k").range("bytes=-7")).contentLength())
+        .isZero();
+    assertThatThrownBy(() -> s3.getObject(b -> b.bucket(bucket).key("k").range("bytes=0-")))
+        .satisfies(e -> assertError(e, 416, "InvalidRange"));
+  }
+
   private static void assertError(Throwable thrown, int status, String code) {
     assertThat(thrown).isInstanceOf(S3Exception.class);
     var error = (S3Exception) thrown;

@@ -79,10 +79,19 @@ public final class GetHandlers {
       return Future.failedFuture(cause);
     }
     return find(context, get)
-        .compose(object ->
-            endsAtCondition(context, object.info())
-                ? Future.succeededFuture()
-                : Future.failedFuture(cause));
+        .compose(object -> {
+          if (isSuffixOfEmpty(RangeHeader.parse(context.head().header("range")), object.info())) {
+            return Future.succeededFuture(sendHeaders(context, get, object, Map.of()));
+          }
+          return endsAtCondition(context, object.info())
+              ? Future.succeededFuture()
+              : Future.failedFuture(cause);
+        });
+  }
+
+  /// S3 answers a request for the last bytes of an empty object with 200 and no content.
+  private static boolean isSuffixOfEmpty(ByteRange range, ObjectInfo info) {
+    return info.sizeBytes() == 0 && range.suffixBytes() != null && range.suffixBytes() > 0;
   }
 
   public Future<Void> getAttributes(S3RequestContext context, S3Operation.GetObjectAttributes get) {
@@ -193,11 +202,8 @@ public final class GetHandlers {
       var part = partRange(object.partSizes(), object.info().sizeBytes(), number);
       return new ReadPlan(get, part, object.versionId(), partHeaders);
     }
-    return new ReadPlan(
-        get,
-        matchesIfRange(head, object.info()) ? range : ByteRange.ALL,
-        object.versionId(),
-        partHeaders);
+    boolean applies = matchesIfRange(head, object.info()) && !isSuffixOfEmpty(range, object.info());
+    return new ReadPlan(get, applies ? range : ByteRange.ALL, object.versionId(), partHeaders);
   }
 
   /// Returns the byte range of a part, which has no bounds if the part is empty.
