@@ -629,6 +629,9 @@ class BucketAuthorizationIT {
     var otherUser = createKey("bob", JsonObject.of("*", "owner"));
     assertThat(outcome(() -> otherUser.createBucket(r -> r.bucket(bucket))))
         .isEqualTo("BucketAlreadyExists");
+    var root = createKey("admin", JsonObject.of("*", "owner"));
+    assertThat(outcome(() -> root.createBucket(r -> r.bucket(bucket))))
+        .isEqualTo("BucketAlreadyOwnedByYou");
     var writer = createKey("bob", JsonObject.of(bucket, "write"));
     assertThat(outcome(() -> writer.createBucket(r -> r.bucket(bucket))))
         .isEqualTo("BucketAlreadyOwnedByYou");

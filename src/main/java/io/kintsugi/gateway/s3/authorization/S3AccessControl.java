@@ -143,12 +143,13 @@ public final class S3AccessControl {
   }
 
   /// A key that was given this bucket is told that it owns it, whoever created it, because clients
-  /// such as rclone try to create the bucket before every upload.
+  /// such as rclone try to create the bucket before every upload. So is the root key.
   private static void rejectBucketOfAnotherUser(
       S3RequestContext context, BucketAccessRules rules, String bucket) {
     var principal = context.authenticated().principal();
     if (context.documents().has(BucketDocumentKind.ACL)
         && !rules.owner().equals(principal.user())
+        && !principal.user().equals(Principal.ADMIN_USER)
         && !principal.grants().containsKey(bucket)
         && AccessPolicy.allows(principal, GrantLevel.OWNER, bucket)) {
       throw S3GatewayException.of(S3ErrorCode.BUCKET_ALREADY_EXISTS);
