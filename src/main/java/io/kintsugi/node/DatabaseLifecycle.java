@@ -63,13 +63,15 @@ final class DatabaseLifecycle {
     }
   }
 
-  /// Checks the embedded database, and leaves its large tables to the catalog. Only an offline node
-  /// reads them here, and refuses to start on a damaged database.
+  /// Checks the embedded database unless it is new, and leaves its large tables to the catalog.
+  /// Only an offline node reads them here, and refuses to start on a damaged database.
   void checkIntegrity(boolean offline, Future<Void> cancelled) {
     if (embedded != null) {
       var server = embedded;
       var depth = offline ? Depth.PAGES : Depth.STARTUP;
-      StartupPrerequisites.runUnlessCancelled(() -> server.checkIntegrity(depth), cancelled);
+      if (!server.created()) {
+        StartupPrerequisites.runUnlessCancelled(() -> server.checkIntegrity(depth), cancelled);
+      }
       if (offline && embedded.damage() != null) {
         throw new StartupException("The database is damaged");
       }

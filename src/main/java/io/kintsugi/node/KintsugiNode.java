@@ -6,6 +6,7 @@ import io.kintsugi.common.config.StartupException;
 import io.kintsugi.common.config.TlsCertificate;
 import io.kintsugi.common.config.VerticleDeploymentConfig;
 import io.kintsugi.common.sql.DatabaseSetupException;
+import io.kintsugi.common.sql.SchemaMigrator;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.AuditEntry;
 import io.kintsugi.contract.access.AccessContract.InitialCredentials;
@@ -25,6 +26,7 @@ import io.kintsugi.core.bus.VertxMessageBus;
 import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.core.erasure.KernelSelector;
 import io.kintsugi.core.format.Gmac;
+import io.kintsugi.gateway.rest.openapi.ApiContract;
 import io.kintsugi.gateway.web.HttpServerRegistry;
 import io.kintsugi.gateway.web.TrustedProxies;
 import io.kintsugi.gateway.web.tracing.OtlpTracing;
@@ -52,6 +54,7 @@ import org.slf4j.LoggerFactory;
 public final class KintsugiNode {
   private static final Logger LOG = LoggerFactory.getLogger(KintsugiNode.class);
   private static final Duration JOURNAL_FLUSH_TIMEOUT = Duration.ofSeconds(2);
+  private static final long KERNEL_SELECTION_DELAY_MILLIS = 1_000;
 
   private static final List<String> CLUSTER_VERTICLES =
       List.of("catalog", "origin", "settings", "member");
@@ -148,7 +151,7 @@ public final class KintsugiNode {
       @Nullable DatabaseReplacer candidate) {
     var replacer = offline ? null : candidate;
     var verticles = readVerticles(config, offline);
-    Thread.ofPlatform().daemon().name("cipher-warm-up").start(KintsugiNode::prepareCipher);
+    Thread.ofPlatform().daemon().name("warm-up").start(() -> warmUp(verticles));
     var key = new ClusterKeyCheck(config);
     key.checkDisks(cancelled);
     DataDirectoryPreparer.prepare(config.dataDir());
@@ -265,14 +268,23 @@ public final class KintsugiNode {
       started.start();
     }
     if (!factory.offline()) {
-      // The scalar kernel is used in the meantime.
-      KernelSelector.warmUp();
+      // This occupies a core, which the first requests need. They use the scalar kernel.
+      vertx.setTimer(KERNEL_SELECTION_DELAY_MILLIS, _ -> KernelSelector.warmUp());
       var files = vertx.fileSystem();
       files
           .readFile(pendingAuditFile())
           .map(json -> JsonCodec.decode(json.toString(), AuditEntry.class))
           .compose(entry -> bus().request(AccessContract.RECORD_AUDIT_ENTRY, entry))
           .onSuccess(_ -> files.delete(pendingAuditFile()));
+    }
+  }
+
+  /// Loads what the next phases need while the main thread waits for the database.
+  private static void warmUp(VerticleDeploymentConfig verticles) {
+    SchemaMigrator.warmUp();
+    prepareCipher();
+    if (verticles.names().contains("rest")) {
+      ApiContract.warmUp();
     }
   }
 

@@ -13,6 +13,7 @@ import com.fasterxml.jackson.databind.exc.UnrecognizedPropertyException;
 import com.fasterxml.jackson.dataformat.toml.TomlMapper;
 import io.kintsugi.common.config.OidcConfigParser.OidcTable;
 import io.kintsugi.contract.origin.OriginKind;
+import java.lang.reflect.RecordComponent;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -216,8 +217,20 @@ record TomlConfig(
         : read(file);
   }
 
+  /// Avoids the mapper, which would delay the start of a node that has no file.
   static <T extends Record> T orEmpty(@Nullable T table, Class<T> type) {
-    return table != null ? table : MAPPER.convertValue(Map.of(), type);
+    if (table != null) {
+      return table;
+    }
+    var members =
+        Arrays.stream(type.getRecordComponents())
+            .map(RecordComponent::getType)
+            .toArray(Class<?>[]::new);
+    try {
+      return type.getDeclaredConstructor(members).newInstance(new Object[members.length]);
+    } catch (ReflectiveOperationException e) {
+      throw new IllegalStateException("Cannot create an empty " + type.getName(), e);
+    }
   }
 
   static Path locate(@Nullable String flag, Map<String, String> env) {

@@ -14,6 +14,7 @@ import org.flywaydb.core.api.callback.Context;
 import org.flywaydb.core.api.callback.Event;
 import org.flywaydb.core.api.configuration.FluentConfiguration;
 import org.flywaydb.core.api.output.MigrateResult;
+import org.flywaydb.core.extensibility.Plugin;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -46,6 +47,12 @@ public final class SchemaMigrator {
       """;
 
   private SchemaMigrator() {}
+
+  /// Loads the JDBC driver and Flyway's plugins, which needs no database.
+  public static void warmUp() {
+    var _ = DriverManager.getDrivers();
+    var _ = Flyway.configure().getPluginRegister().getInstancesOf(Plugin.class);
+  }
 
   /// Applies pending migrations and returns their count. Concurrent nodes are serialized by
   /// Flyway's lock. Fails with UNREACHABLE, OLDER_FORMAT, MIGRATION_FAILED or SCHEMA_TOO_NEW.

@@ -47,11 +47,17 @@ public final class EmbeddedPgServer {
     void run() throws IOException;
   }
 
+  private enum Provenance {
+    CREATED,
+    RESTARTED,
+    ADOPTED
+  }
+
   private final EmbeddedPgConfig config;
   private final DataDirectoryLock lock;
   private final PgHome home;
   private final PgConnectionConfig address;
-  private final boolean adopted;
+  private final Provenance provenance;
   private final AtomicBoolean stopped = new AtomicBoolean();
   private PgCluster cluster;
   private PgLogMonitor log;
@@ -64,13 +70,13 @@ public final class EmbeddedPgServer {
       PgHome home,
       PgCluster cluster,
       PgConnectionConfig address,
-      boolean adopted) {
+      Provenance provenance) {
     this.config = config;
     this.lock = lock;
     this.home = home;
     this.cluster = cluster;
     this.address = address;
-    this.adopted = adopted;
+    this.provenance = provenance;
     log = new PgLogMonitor(home.logFile());
   }
 
@@ -119,7 +125,12 @@ public final class EmbeddedPgServer {
 
   /// Returns whether the server was left running by a previous node process.
   public boolean adopted() {
-    return adopted;
+    return provenance == Provenance.ADOPTED;
+  }
+
+  /// Returns whether this start has created the database.
+  public boolean created() {
+    return provenance == Provenance.CREATED;
   }
 
   /// Looks for damage. The result is reported by [#damage].
@@ -257,7 +268,8 @@ public final class EmbeddedPgServer {
   private static EmbeddedPgServer startOrAdopt(EmbeddedPgConfig config, DataDirectoryLock lock)
       throws IOException {
     var home = PgHome.open(config.dataDir());
-    if (home.isDatabaseDirEmpty()) {
+    var provenance = home.isDatabaseDirEmpty() ? Provenance.CREATED : Provenance.RESTARTED;
+    if (provenance == Provenance.CREATED) {
       // A server can outlive its directory.
       new PgDirectoryArchiver(config.dataDir()).stopServer();
     }
@@ -274,7 +286,7 @@ public final class EmbeddedPgServer {
       if (violations.isEmpty()) {
         home.savePort(port);
         LOG.info("Adopted running PostgreSQL address={} pid={}", address, pid);
-        return new EmbeddedPgServer(config, lock, home, cluster, address, true);
+        return new EmbeddedPgServer(config, lock, home, cluster, address, Provenance.ADOPTED);
       }
       LOG.warn("Replacing PostgreSQL left by a previous run pid={} violations={}", pid, violations);
       cluster.stop();
@@ -288,7 +300,7 @@ public final class EmbeddedPgServer {
     }
     requireSafeSettings(cluster, address, home);
     LOG.info("PostgreSQL started address={} version={}", address, config.binaries().version());
-    return new EmbeddedPgServer(config, lock, home, cluster, address, false);
+    return new EmbeddedPgServer(config, lock, home, cluster, address, provenance);
   }
 
   private static boolean rejectsPassword(PgConnectionConfig address) {

@@ -277,7 +277,7 @@ final class PgCluster {
     var tempDir = Files.createTempDirectory(home.root(), PgHome.TEMP_PREFIX);
     var passwordFile = Files.createTempFile(home.root(), PgHome.TEMP_PREFIX, ".secret");
     try {
-      Files.writeString(passwordFile, home.loadOrCreatePassword() + "\n");
+      Files.writeString(passwordFile, ScramVerifier.of(home.loadOrCreatePassword()) + "\n");
       if (tools.account() instanceof PgOsAccount.OtherUser(var uid, _)) {
         OwnerOnlyFiles.chown(uid, tempDir);
         OwnerOnlyFiles.chown(uid, passwordFile);

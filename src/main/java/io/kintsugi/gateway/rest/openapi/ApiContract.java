@@ -48,6 +48,11 @@ public final class ApiContract {
     return vertx.executeBlocking(ApiContract::loadOnce, false).map(Objects::requireNonNull);
   }
 
+  /// Loads the contract ahead of its first use. Blocks.
+  public static void warmUp() {
+    var _ = loadOnce();
+  }
+
   private static synchronized ApiContract loadOnce() {
     if (loaded == null) {
       loaded = new ApiContract(OpenApiDocument.load());

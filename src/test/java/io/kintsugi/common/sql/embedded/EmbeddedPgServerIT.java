@@ -61,6 +61,7 @@ class EmbeddedPgServerIT {
   @Test
   void preservesDataPortAndPasswordAcrossRestart() throws Exception {
     var first = start();
+    assertThat(first.created()).isTrue();
     write(first, "kept");
     first.stop();
     first.stop();
@@ -68,6 +69,7 @@ class EmbeddedPgServerIT {
 
     var second = start();
     assertThat(second.adopted()).isFalse();
+    assertThat(second.created()).isFalse();
     assertThat(second.address()).isEqualTo(first.address());
     assertThat(read(second)).containsExactly("kept");
   }
@@ -82,7 +84,7 @@ class EmbeddedPgServerIT {
     assertThat(query(server, "SHOW unix_socket_directories")).containsExactly("");
     assertThat(query(server, "SHOW server_encoding")).containsExactly("UTF8");
     assertThat(query(server, "SELECT rolpassword FROM pg_authid WHERE rolname = 'kintsugi'").get(0))
-        .startsWith("SCRAM-SHA-256$");
+        .startsWith("SCRAM-SHA-256$1:");
 
     var valid = server.address();
     var invalid =
