@@ -20,6 +20,8 @@ RUN apt-get update \
         --shell /usr/sbin/nologin kintsugi \
     && install -d -o kintsugi -g kintsugi -m 0750 /var/lib/kintsugi /mnt/a /mnt/b /mnt/c /mnt/d
 COPY --from=unpack /opt/kintsugi /opt/kintsugi
+RUN timeout -k 10 300 bash /opt/kintsugi/deploy/create-class-cache \
+    || echo "warning: the image has no class cache, so it will start more slowly"
 
 ENV PATH=/opt/kintsugi/bin:$PATH \
     KINTSUGI_DATA=/var/lib/kintsugi

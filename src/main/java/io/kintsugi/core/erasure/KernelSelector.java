@@ -63,8 +63,15 @@ public final class KernelSelector {
   static List<CodingKernel> candidates() {
     var kernels = new ArrayList<CodingKernel>();
     try {
+      if (Boolean.getBoolean("kintsugi.loadVectorModule")) {
+        // The JDK links no classes ahead of time if it starts with an incubating module. So with a
+        // class cache, bin/kintsugi leaves the module to be added the way that agents add theirs.
+        Class.forName("jdk.internal.module.Modules")
+            .getMethod("loadModule", String.class)
+            .invoke(null, "jdk.incubator.vector");
+      }
       kernels.addAll(VectorKernelFactory.kernels());
-    } catch (LinkageError _) {
+    } catch (LinkageError | ReflectiveOperationException _) {
       // The JVM runs without the vector module; activeName() will report the scalar kernel.
     }
     kernels.add(ScalarKernel.INSTANCE);

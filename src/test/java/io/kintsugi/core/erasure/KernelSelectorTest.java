@@ -27,10 +27,11 @@ class KernelSelectorTest {
   static void startChildJvms() throws IOException {
     withNarrowVectors =
         startJvm(
+            SelectionReporter.class,
             "--add-modules=jdk.incubator.vector",
             "-XX:+IgnoreUnrecognizedVMOptions",
             "-XX:UseAVX=2");
-    withoutVectors = startJvm();
+    withoutVectors = startJvm(SelectionReporter.class);
     KernelSelector.warmUp();
   }
 
@@ -71,12 +72,23 @@ class KernelSelectorTest {
         .endsWith(", parity correct");
   }
 
-  private static Process startJvm(String... flags) throws IOException {
+  /// These are the options of a node that has a class cache.
+  @Test
+  void loadsVectorModuleLate() throws Exception {
+    var process =
+        startJvm(
+            CandidateReporter.class,
+            "--add-exports=java.base/jdk.internal.module=ALL-UNNAMED",
+            "-Dkintsugi.loadVectorModule=true");
+
+    assertThat(readOutput(process)).startsWith("vector-");
+  }
+
+  private static Process startJvm(Class<?> main, String... flags) throws IOException {
     var command = new ArrayList<String>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(Arrays.asList(flags));
-    command.addAll(
-        List.of("-cp", System.getProperty("java.class.path"), SelectionReporter.class.getName()));
+    command.addAll(List.of("-cp", System.getProperty("java.class.path"), main.getName()));
     return new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
   }
 
@@ -84,6 +96,15 @@ class KernelSelectorTest {
     var output = new String(process.getInputStream().readAllBytes(), UTF_8);
     assertThat(process.waitFor()).isZero();
     return output.strip();
+  }
+
+  /// Prints the name of the widest kernel.
+  static final class CandidateReporter {
+    private CandidateReporter() {}
+
+    public static void main(String[] arguments) {
+      System.out.println(KernelSelector.candidates().getFirst().name());
+    }
   }
 
   /// Prints the active kernel before and after selection, and whether its output is correct.
