@@ -23,6 +23,8 @@ RUN apt-get update \
 COPY --from=unpack /opt/kintsugi /opt/kintsugi
 RUN install -t /usr/local/bin /opt/kintsugi/deploy/container/kintsugi /opt/kintsugi/deploy/container/mc \
     && for name in minio docker-entrypoint.sh; do ln -s /usr/local/bin/kintsugi "/usr/bin/$name"; done
+RUN timeout -k 10 300 bash /opt/kintsugi/deploy/create-class-cache \
+    || echo "warning: the image has no class cache, so it will start more slowly"
 
 ENV KINTSUGI_DATA=/var/lib/kintsugi
 # The entry point changes from root to the node's user, unless the container is given one.
