@@ -55,7 +55,7 @@ unshare --net sleep infinity &
 init[n1]=$!
 await "the network namespace" test ! /proc/$!/ns/net -ef /proc/self/ns/net
 nsenter --target $! --net ip link set lo up
-nsenter --target $! --net podman "${storage[@]}" --log-level fatal system service --time 0 "unix://$runtime/api" &
+nsenter --target $! --net podman "${storage[@]}" system service --time 0 "unix://$runtime/api" &
 service=$!
 trap remove_containers EXIT
 
