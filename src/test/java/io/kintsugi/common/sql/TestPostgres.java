@@ -1,7 +1,5 @@
 package io.kintsugi.common.sql;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import io.kintsugi.common.filesystem.OwnerOnlyFiles;
 import io.kintsugi.common.sql.embedded.EmbeddedPgServer;
 import java.io.IOException;
@@ -9,16 +7,9 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.security.GeneralSecurityException;
-import java.security.MessageDigest;
 import java.sql.SQLException;
-import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
-import javax.crypto.Mac;
-import javax.crypto.SecretKeyFactory;
-import javax.crypto.spec.PBEKeySpec;
-import javax.crypto.spec.SecretKeySpec;
 
 /// Provides PostgreSQL for tests: fresh databases on one lazily started server per JVM, and an
 /// initialized data directory to copy for tests that need their own server.
@@ -104,37 +95,6 @@ public final class TestPostgres {
     }
   }
 
-  /// By default every connection costs its client 4,096 rounds of PBKDF2, which add up to a second
-  /// in the start of a node.
-  private static EmbeddedPgServer startWithCheapLogin(Path data) {
-    var server = EmbeddedPgServer.start(data);
-    var address = server.address();
-    execute(
-        address,
-        "ALTER ROLE %s PASSWORD '%s'".formatted(address.user(), cheapVerifier(address.password())));
-    return server;
-  }
-
-  /// Returns a SCRAM-SHA-256 verifier (RFC 5802, section 3) with one iteration.
-  private static String cheapVerifier(String password) {
-    try {
-      var salt = "salt".getBytes(UTF_8);
-      var spec = new PBEKeySpec(password.toCharArray(), salt, 1, 256);
-      var salted = SecretKeyFactory.getInstance("PBKDF2WithHmacSHA256").generateSecret(spec);
-      var mac = Mac.getInstance("HmacSHA256");
-      mac.init(new SecretKeySpec(salted.getEncoded(), "HmacSHA256"));
-      var clientKey = mac.doFinal("Client Key".getBytes(UTF_8));
-      var base64 = Base64.getEncoder();
-      return "SCRAM-SHA-256$1:%s$%s:%s"
-          .formatted(
-              base64.encodeToString(salt),
-              base64.encodeToString(MessageDigest.getInstance("SHA-256").digest(clientKey)),
-              base64.encodeToString(mac.doFinal("Server Key".getBytes(UTF_8))));
-    } catch (GeneralSecurityException failure) {
-      throw new IllegalStateException(failure);
-    }
-  }
-
   private static void execute(PgConnectionConfig address, String... statements) {
     try (var connection = address.connect();
         var statement = connection.createStatement()) {
@@ -152,7 +112,7 @@ public final class TestPostgres {
     private static Path create() {
       try {
         var data = Files.createTempDirectory("kintsugi-template-");
-        var server = startWithCheapLogin(data);
+        var server = EmbeddedPgServer.start(data);
         SchemaMigrator.migrate(server.address());
         server.stop();
         Runtime.getRuntime().addShutdownHook(new Thread(() -> remove(data)));
@@ -187,7 +147,7 @@ public final class TestPostgres {
     private static EmbeddedPgServer start() {
       try {
         var data = Files.createTempDirectory(chooseParentDirectory(), "kintsugi-postgres-");
-        var server = startWithCheapLogin(data);
+        var server = EmbeddedPgServer.start(data);
         disableAutovacuum(server.address());
         Runtime.getRuntime()
             .addShutdownHook(

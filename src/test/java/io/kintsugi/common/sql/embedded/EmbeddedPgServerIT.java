@@ -61,7 +61,6 @@ class EmbeddedPgServerIT {
   @Test
   void preservesDataPortAndPasswordAcrossRestart() throws Exception {
     var first = start();
-    assertThat(first.created()).isTrue();
     write(first, "kept");
     first.stop();
     first.stop();
@@ -234,7 +233,10 @@ class EmbeddedPgServerIT {
     Files.writeString(home().resolve("initializing-456/PG_VERSION"), "17\n");
     Files.writeString(home().resolve("initializing-7.secret"), "old");
 
-    assertThat(query(start(), "SELECT 1")).containsExactly("1");
+    var server = start();
+
+    assertThat(server.created()).isTrue();
+    assertThat(query(server, "SELECT 1")).containsExactly("1");
     assertThat(home().resolve("initializing-456")).doesNotExist();
     assertThat(home().resolve("initializing-7.secret")).doesNotExist();
   }
