@@ -36,7 +36,8 @@ public final class StartBenchmark {
     var samples = new LinkedHashMap<String, List<Sample>>();
     try {
       var programs = new LinkedHashMap<String, String>();
-      programs.put(args.length > 1 ? args[1] : "no cache", args.length > 1 ? args[1] : "bin/kintsugi");
+      programs.put(
+          args.length > 1 ? args[1] : "no cache", args.length > 1 ? args[1] : "bin/kintsugi");
       programs.put("class cache", installWithCache(root.resolve("release")));
       programs.put("minio", minio);
       for (int round = 0; round < rounds; round++) {
@@ -104,7 +105,8 @@ public final class StartBenchmark {
           break;
         } catch (IOException | IllegalStateException e) {
           if (!server.isAlive() || System.nanoTime() - startNanos > TIMEOUT_NANOS) {
-            throw new IllegalStateException(program + " did not start: " + Files.readString(log), e);
+            throw new IllegalStateException(
+                program + " did not start: " + Files.readString(log), e);
           }
           Thread.sleep(20);
         }

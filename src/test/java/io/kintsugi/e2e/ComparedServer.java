@@ -26,8 +26,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/// One side of [MinioComparisonIT]. It runs calls and reduces their results to *facts*, named values
-/// that must be the same on every server.
+/// One side of [MinioComparisonIT]. It runs calls and reduces their results to *facts*, named
+/// values that must be the same on every server.
 ///
 /// Servers choose their own version and upload ids, so calls and facts use aliases such as `@3`,
 /// which are numbered in the order in which the ids appear.
@@ -238,12 +238,14 @@ final class ComparedServer {
     for (var parameter : next.entrySet()) {
       boolean encoded = target.contains("encoding-type") && parameter.getKey().equals("marker");
       var value = encoded ? URLDecoder.decode(parameter.getValue(), UTF_8) : parameter.getValue();
-      result += "&" + parameter.getKey() + "=" + URLEncoder.encode(value, UTF_8).replace("+", "%20");
+      result +=
+          "&" + parameter.getKey() + "=" + URLEncoder.encode(value, UTF_8).replace("+", "%20");
     }
     return result;
   }
 
-  /// Adds the text of each element under its path. Tags and the results of a deletion have no order.
+  /// Adds the text of each element under its path. Tags and the results of a deletion have no
+  /// order.
   private static void addElements(Map<String, String> facts, String path, XmlElement parent) {
     var children = new ArrayList<>(parent.children());
     if (Set.of("TagSet", "DeleteResult").contains(parent.name())) {

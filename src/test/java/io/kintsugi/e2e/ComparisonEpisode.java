@@ -134,7 +134,8 @@ final class ComparisonEpisode {
     values.put("etag", subject.etag().isEmpty() ? "\"0123\"" : subject.etag());
     boolean copiesVersion = random.nextInt(3) == 0;
     values.put(
-        "source", main + "/" + source.key() + (copiesVersion ? "?versionId=" + source.alias() : ""));
+        "source",
+        main + "/" + source.key() + (copiesVersion ? "?versionId=" + source.alias() : ""));
     values.put("new", pick(KEYS));
     values.put("text", "text-" + random.nextInt(1_000_000));
     values.put("ukey", upload.key());
@@ -180,8 +181,8 @@ final class ComparisonEpisode {
     }
   }
 
-  /// Returns whether a call on this key or version finds an object, an empty one, a delete marker or
-  /// nothing.
+  /// Returns whether a call on this key or version finds an object, an empty one, a delete marker
+  /// or nothing.
   private String describe(Version subject, boolean byVersion) {
     return versions.stream()
         .filter(each -> each.key().equals(subject.key()))

@@ -18,8 +18,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Sends the same random sequences of S3 and `mc` calls, under several identities, to MinIO and to a
-/// node, and compares the responses and the resulting state (F6).
+/// Sends the same random sequences of S3 and `mc` calls, under several identities, to MinIO and to
+/// a node, and compares the responses and the resulting state (F6).
 ///
 /// The calls, the identities and the accepted differences are in `s3/comparison`. To repeat a
 /// failure, run Maven with `-Dkintsugi.seed=N` for the seed that it names.

@@ -14,8 +14,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/// Tests `kintsugi server`, which takes MinIO's command line. `src/test/release/minio` runs it in the
-/// image.
+/// Tests `kintsugi server`, which takes MinIO's command line. `src/test/release/minio` runs it in
+/// the image.
 @ExtendWith(NodeLogs.class)
 class MinioInvocationIT {
   private static final List<String> CREDENTIALS =
@@ -59,7 +59,12 @@ class MinioInvocationIT {
   }
 
   @ParameterizedTest
-  @CsvSource({".minio.sys/format.json", "photos/cat.jpg/xl.meta", "photos/cat.jpg", "a/.minio.sys/x"})
+  @CsvSource({
+    ".minio.sys/format.json",
+    "photos/cat.jpg/xl.meta",
+    "photos/cat.jpg",
+    "a/.minio.sys/x"
+  })
   void volumeWithOtherDataIsNeitherServedNorChanged(String name) throws Exception {
     var file = work.resolve("data2").resolve(name);
     Files.createDirectories(file.getParent());
@@ -73,7 +78,8 @@ class MinioInvocationIT {
   private String refusal(String arguments, String variable) throws Exception {
     var command = new ArrayList<>(List.of("env", "KINTSUGI_NO_BUILD=1"));
     command.addAll(CREDENTIALS);
-    command.addAll(List.of(variable, Path.of("bin/kintsugi").toAbsolutePath().toString(), "server"));
+    command.addAll(
+        List.of(variable, Path.of("bin/kintsugi").toAbsolutePath().toString(), "server"));
     command.addAll(List.of(arguments.split(" ", -1)));
     var result = new CommandRunner(work).run(command.toArray(String[]::new));
     assertThat(result.exitCode()).as(result.output()).isEqualTo(2);

@@ -191,7 +191,8 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
     var flags = new ArrayList<>(variables);
     flags.addAll(List.of(LAUNCHER, "server"));
     flags.addAll(List.of(args));
-    return registerAndAwait(new RunningNode(workDirectory, List.of(), flags, FAST_LAUNCHER_OPTIONS));
+    return registerAndAwait(
+        new RunningNode(workDirectory, List.of(), flags, FAST_LAUNCHER_OPTIONS));
   }
 
   /// Makes the data directory one that never had a database, so that the node waits for

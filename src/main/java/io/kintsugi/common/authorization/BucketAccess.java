@@ -239,8 +239,9 @@ public final class BucketAccess {
     }
   }
 
-  /// Returns whether the caller has an access policy, and was allowed the target whatever its object
-  /// is. A refusal would tell such a caller that the key is missing, just as "not found" does.
+  /// Returns whether the caller has an access policy, and was allowed the target whatever its
+  /// object is. A refusal would tell such a caller that the key is missing, just as "not found"
+  /// does.
   public boolean isAllowedAnyObjectUnderPolicy() {
     return principal.hasPolicies() && !dependsOnObject;
   }

@@ -27,7 +27,8 @@ public final class NodeCommands {
     descriptions.put("control", "Runs a standalone analytics control process.");
     descriptions.put("worker", "Runs a standalone analytics worker.");
     descriptions.put(
-        "server", "Runs serve from MinIO's command line and variables; see kintsugi server --help.");
+        "server",
+        "Runs serve from MinIO's command line and variables; see kintsugi server --help.");
     return Collections.unmodifiableMap(descriptions);
   }
 

@@ -419,7 +419,8 @@ class RequestOptionsTest {
                           .key("presigned")
                           .contentLength(0L)
                           .metadata(Map.of("a", "b"))
-                          .overrideConfiguration(c -> c.putRawQueryParameter("x-amz-meta-a", "b"))));
+                          .overrideConfiguration(
+                              c -> c.putRawQueryParameter("x-amz-meta-a", "b"))));
       assertThat(presigned.signedHeaders()).containsKeys("content-length", "x-amz-meta-a");
       var line = "PUT " + presigned.url().getFile();
       assertThat(sendUnsigned(line, "Content-Length: 0", "x-amz-meta-a: c").status())

@@ -287,7 +287,11 @@ final class MinioIdentityCalls {
 
   /// Changes the policies of a user or group, after storing those that are first used now.
   private Future<?> changePolicies(
-      String subject, boolean isGroup, List<String> added, List<String> removed, MinioDirectory all) {
+      String subject,
+      boolean isGroup,
+      List<String> added,
+      List<String> removed,
+      MinioDirectory all) {
     var group = isGroup ? all.group(subject) : null;
     var user = isGroup ? null : all.user(subject);
     var changes = new NameChanges(added, removed.stream().filter(all::isStored).toList());
@@ -318,7 +322,8 @@ final class MinioIdentityCalls {
                     .map(source -> findOmissions(name, source))
                     .onSuccess(note -> shown.add(note.isEmpty() ? name : name + " (" + note + ")")))
         .compose(_ -> changePolicies(subject, !group.isEmpty(), names, List.of(), all))
-        .map(_ -> JsonObject.of("policiesAttached", shown, "updatedAt", clock.instant().toString()));
+        .map(
+            _ -> JsonObject.of("policiesAttached", shown, "updatedAt", clock.instant().toString()));
   }
 
   /// Replaces all policies, as older clients do.
