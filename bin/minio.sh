@@ -37,11 +37,11 @@ take() {
 }
 
 is_on() {
-  [[ ${1,,} =~ ^(on|true|yes|1|enabled)$ ]]
+  [[ ${1,,} =~ ^(on|true|t|yes|1|enabled?)$ ]]
 }
 
 is_off() {
-  [[ ${1,,} =~ ^(off|false|no|0|disabled)$ ]]
+  [[ ${1,,} =~ ^(off|false|f|no|0|disabled?)$ ]]
 }
 
 read_arguments() {
@@ -111,7 +111,7 @@ take_secret() {
   [[ $file == /* || -f $file ]] || file=/run/secrets/$file
   [ -z "$value" ] || [ -r "$file" ] || refuse "MINIO_$1_FILE names a file that user $UID cannot read; mount it, or unset the variable."
   take "$1" "$2"
-  [ ! -f "$file" ] || value=$(tr -d '\r' <"$file")
+  [ ! -f "$file" ] || value=$(sed -E 's/^\s+|\s+$//g' "$file")
 }
 
 # Sets $root_user and $root_password, which may be empty.
@@ -128,6 +128,8 @@ translate_credentials() {
     || refuse "There is no default password; set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD, or their _FILE forms."
   [[ ${#root_user} -ge 3 && ${#root_password} -ge 8 && $root_user != *[:=,/[:space:]]* ]] \
     || refuse "MINIO_ROOT_USER needs at least 3 characters, without spaces or :=,/ and MINIO_ROOT_PASSWORD at least 8."
+  [[ $root_password != [[:space:]]* && $root_password != *[[:space:]] ]] \
+    || refuse "MINIO_ROOT_PASSWORD begins or ends with a space; remove it."
   export KINTSUGI_S3_ACCESS_KEY=$root_user KINTSUGI_S3_SECRET_KEY=$root_password
   export KINTSUGI_ADMIN_LOGIN=$root_user:$root_password
 }
@@ -208,9 +210,9 @@ check_unused_variables() {
   for name in "${!MINIO_@}"; do
     [[ $used != *" $name "* && -n ${!name} ]] || continue
     advice=
-    if is_off "${!name}"; then
-      [ "$name" != MINIO_API_ROOT_ACCESS ] || advice="give the root user a long random password instead"
-    else
+    if [ "$name" = MINIO_API_ROOT_ACCESS ]; then
+      is_on "${!name}" || advice="give the root user a long random password instead"
+    elif ! is_off "${!name}"; then
       case ${name#MINIO_} in
         DISTRIBUTED_* | ETCD_*) refuse "$name is not supported; $CLUSTER_ADVICE" ;;
         KMS_AUTO_ENCRYPTION) advice="run 'mc encrypt set sse-s3' for each bucket instead" ;;
@@ -219,8 +221,9 @@ check_unused_variables() {
         AUDIT_*) advice="use 'kintsugi system audit' and the access log instead" ;;
         WORM) advice="create buckets with Object Lock instead" ;;
         CERT_PASSWD) advice="supply an unencrypted private.key instead" ;;
-        BROWSER_SESSION_DURATION | STS_DURATION) advice="sessions last up to 12 hours" ;;
-        OPTS) advice="pass its options as arguments instead" ;;
+        BROWSER_SESSION_DURATION | STS_DURATION)
+          [[ ${!name} =~ ^((1[2-9]|[2-9][0-9]|[1-9][0-9]{2,})h|[1-9][0-9]*d) ]] || advice="accept sessions of 12 hours"
+          ;;
       esac
     fi
     [ -z "$advice" ] || refuse "Ignoring $name would weaken security; $advice, and unset it."
@@ -248,13 +251,13 @@ check_volume() {
 # Sets $data, $disks, and $used_disks to those that hold a store. A disk keeps its id wherever it is
 # mounted. An empty volume gets the lowest free id, which is that of the disk that it replaces.
 find_directories() {
-  local volume found number=0 ids=
+  local volume found number=0 ids='' store first_store='' first_volume
   data='' disks=() used_disks=()
   for volume in "${volumes[@]}"; do
     ids+=" $(compgen -G "$volume/$STORE/disk-*" | sed 's|.*/||' || true) "
-    [ -d "$volume/$STORE/node" ] || continue
-    [ -z "$data" ] || refuse "${data%/"$STORE"/node} and $volume belong to different stores; give the volumes of only one."
-    data=$volume/$STORE/node
+    # A volume that was left out has an outdated data directory.
+    found=$volume/$STORE/node
+    [[ ! -d $found || (-n $data && ! $found/node.lock -nt $data/node.lock) ]] || data=$found
   done
   for volume in "${volumes[@]}"; do
     if ! found=$(compgen -G "$volume/$STORE/disk-*"); then
@@ -262,7 +265,11 @@ find_directories() {
       found=$volume/$STORE/disk-$number
     fi
     disks+=("${found##*/}=$found")
-    [ ! -e "$found/kintsugi-origin.json" ] || used_disks+=("${disks[-1]}")
+    [ -e "$found/kintsugi-origin.json" ] || continue
+    used_disks+=("${disks[-1]}")
+    store=$(grep -so '"cluster_id":"[^"]*"' "$found/kintsugi-origin.json") || continue
+    [ -n "$first_store" ] || first_store=$store first_volume=$volume
+    [ "$store" = "$first_store" ] || refuse "$first_volume and $volume belong to different stores; give the volumes of only one."
   done
   data=${data:-${volumes[0]}/$STORE/node}
 }
@@ -275,23 +282,24 @@ create_directories() {
   mkdir -p "${volumes[@]}" 2>/dev/null || true
   if [ $UID = 0 ]; then
     owner=$(stat -c %u:%g "${data%/node}" "${volumes[@]/%//$STORE}" "${volumes[0]}" 2>/dev/null | sed -n 1p) || true
-    if [[ $owner == 0:* && ! -d $data ]] && id kintsugi >/dev/null 2>&1; then
+    # Root keeps a volume that is closed to others.
+    if [[ $owner == 0:* && ! -d $data && $(stat -c %A "${volumes[0]}" 2>/dev/null) == *[xt] ]] && id kintsugi >/dev/null 2>&1; then
       owner=$(id -u kintsugi):$(id -g kintsugi)
     fi
     [[ $owner == 0:* ]] || as_owner=(setpriv --reuid "${owner%:*}" --regid "${owner#*:}" --clear-groups --no-new-privs)
     "${as_owner[@]}" true 2>/dev/null \
       || refuse "Root cannot change to another user in this container; run it with --user ${owner:-10001}, who must own the volumes."
-    for volume in "${volumes[@]}"; do
-      [ -d "$data" ] || "${as_owner[@]}" test -x "$volume" || as_owner=() owner=0:0
-    done
   fi
   for volume in "${volumes[@]}"; do
-    [ -d "$volume/$STORE" ] || install -d -m 0750 ${owner:+-o "${owner%:*}" -g "${owner#*:}"} "$volume/$STORE" 2>/dev/null || true
+    "${as_owner[@]}" test -x "$volume" || refuse "User ${owner:-$UID} cannot enter $volume; run chmod o+x on it, or change its owner."
+    [[ -d $volume/$STORE || -L $volume/$STORE ]] \
+      || install -d -m 0750 ${owner:+-o "${owner%:*}" -g "${owner#*:}"} "$volume/$STORE" 2>/dev/null || true
     "${as_owner[@]}" test -w "$volume/$STORE" \
       || refuse "User ${owner:-$UID} cannot write to $volume/$STORE; change the volume's owner, or the container's user."
   done
+  "${as_owner[@]}" mkdir -p -m 0750 "${disks[@]#*=}" || true # The node reports a disk that it cannot use.
   # A power cut must not lose these directories, in which the node syncs its own.
-  [ -d "$data" ] || sync "${volumes[@]}"
+  [ -d "$data" ] || sync "${volumes[@]}" "${volumes[@]/%//$STORE}"
 }
 
 # Copies standard input to a file that only the node's user can read, and keeps a differing old one.
@@ -309,6 +317,8 @@ translate_tls() {
   fi
   if ! "${as_owner[@]}" test -r "$certs/public.crt" -a -r "$certs/private.key"; then
     for file in public.crt private.key; do
+      [ ! -L "$certs/$file" ] || ! "${as_owner[@]}" test -w "$certs" -o -O "$certs" \
+        || refuse "$certs/$file is a link that the node's user could have made; make its target readable for that user."
       write_private_file "${data%/node}/$file" none <"$certs/$file"
     done
     certs=${data%/node}
@@ -329,31 +339,30 @@ read_cluster_key() {
   { "${as_owner[@]}" grep -hsxE '[[:xdigit:]]{64}' "$@" || true; } | sed -n 1p
 }
 
+supplies_cluster_key() {
+  [ -n "${KINTSUGI_CLUSTER_KEY:-}${KINTSUGI_CLUSTER_KEY_FILE:-}" ]
+}
+
 # Any volume may be lost, so each needs the cluster key. A new node generates it within seconds.
 share_cluster_key() {
   local key
-  [ ${#volumes[@]} -gt 1 ] && [ -z "${KINTSUGI_CLUSTER_KEY:-}${KINTSUGI_CLUSTER_KEY_FILE:-}" ] || return 0
-  if [ ${#used_disks[@]} = 0 ]; then
-    ( (
-      until key=$(read_cluster_key "$data/cluster.key") && [ -n "$key" ]; do
-        kill -0 $$ 2>/dev/null && sleep 0.5 || exit
-      done
-      copy_cluster_key "$key"
-    ) &)
-    return
-  fi
-  key=$(read_cluster_key "$data/cluster.key" "${volumes[@]/%//$STORE/cluster.key}")
-  [ -f "$data/cluster.key" ] || export KINTSUGI_CLUSTER_KEY=$key
-  [ -z "$key" ] || copy_cluster_key "$key"
+  [ ${#volumes[@]} -gt 1 ] && ! supplies_cluster_key || return 0
+  ( (
+    until key=$(read_cluster_key "$data/cluster.key") && [ -n "$key" ]; do
+      kill -0 $$ 2>/dev/null && sleep 0.5 || exit
+    done
+    copy_cluster_key "$key"
+  ) &)
 }
 
-# The marker repeats a recovery that was interrupted.
+# The marker repeats a recovery that was interrupted. The recovery refuses a key that does not fit.
 recover_lost_data_directory() {
-  local marker=${data%/node}/recovering status=0
-  [ -e "$marker" ] || [[ ! -d $data && ${#used_disks[@]} != 0 ]] || return 0
+  local marker=${data%/node}/recovering status=0 directories=("${used_disks[@]#*=}") key=${KINTSUGI_CLUSTER_KEY:-}
+  [[ ${#used_disks[@]} != 0 && (-e $marker || ! -d $data) ]] || return 0
   echo "The volume with the data directory is missing, so it is recovered from the others."
+  supplies_cluster_key || key=$(read_cluster_key "${directories[@]/%//../cluster.key}")
   write_private_file "$marker" none </dev/null
-  "${as_owner[@]}" "$home/bin/kintsugi" recover "${options[@]}" "${used_disks[@]}" || status=$?
+  KINTSUGI_CLUSTER_KEY=$key "${as_owner[@]}" "$home/bin/kintsugi" recover "${options[@]}" "${used_disks[@]}" || status=$?
   [[ $status == [03] ]] || exit $status
   "${as_owner[@]}" rm "$marker"
 }
@@ -379,7 +388,6 @@ run_minio_server() {
   create_directories
   options+=("--data=$data")
   translate_tls
-  share_cluster_key
   for word in "${ignored[@]}"; do echo "ignored: $word"; done
   [ ${#volumes[@]} -gt 1 ] \
     || echo "One directory gives no redundancy: damage is found and never served, but cannot be repaired. Name one per disk for that."
@@ -387,5 +395,6 @@ run_minio_server() {
   unset "${!MINIO_@}"
   [ ${#as_owner[@]} = 0 ] || cd /
   recover_lost_data_directory
+  share_cluster_key
   exec "${as_owner[@]}" "$home/bin/kintsugi" serve "${options[@]}" "${disks[@]}"
 }

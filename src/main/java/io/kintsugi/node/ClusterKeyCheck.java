@@ -14,6 +14,7 @@ import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.node.cluster.StoreGuard;
 import io.vertx.core.Future;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -76,6 +77,7 @@ final class ClusterKeyCheck {
     if (catalog != null && !NodeStatusReader.listOriginRows(catalog).isEmpty()) {
       throw ClusterKeyException.missing(file);
     }
+    SecretFile.write(config.dataDir().resolve(StoreGuard.NEW_KEY_FILE), "");
     SecretFile.write(file, ClusterKey.generate(new SecureRandom()).revealHex() + "\n");
     LOG.info(
         "Generated a cluster key; back it up, since data cannot be verified without it file={}",
@@ -130,6 +132,7 @@ final class ClusterKeyCheck {
     try {
       if (keyIsNew) {
         Files.deleteIfExists(config.clusterKeyFile());
+        Files.deleteIfExists(config.dataDir().resolve(StoreGuard.NEW_KEY_FILE));
       }
     } catch (IOException e) {
       throw new StartupException("Cannot remove " + config.clusterKeyFile() + ": " + e, e);

@@ -46,7 +46,8 @@ class MinioInvocationIT {
           data --certs-dir none           | MINIO_SCHEME=https            | private.key
           data                            | MINIO_KMS_SECRET_KEY=k:secret-key | MINIO_KMS_SECRET_KEY would weaken
           data                            | MINIO_KMS_AUTO_ENCRYPTION=on  | mc encrypt set
-          data                            | MINIO_API_ROOT_ACCESS=off     | would weaken
+          data                            | MINIO_API_ROOT_ACCESS=disable | would weaken
+          data                            | MINIO_STS_DURATION=1h         | would weaken
           data                            | MINIO_POLICY_PLUGIN_URL=http://opa | would weaken
           data                            | MINIO_AUDIT_WEBHOOK_ENABLE_A=on | would weaken
           """)
@@ -75,6 +76,19 @@ class MinioInvocationIT {
     assertThat(work.resolve("data2").toFile().list()).hasSize(1);
   }
 
+  @Test
+  void volumesOfTwoStoresAreRefusedBeforeAKeyIsCopied() throws Exception {
+    for (var number : List.of("1", "2")) {
+      var disk = Files.createDirectories(work.resolve("data" + number + "/kintsugi_store/disk-1"));
+      Files.writeString(
+          disk.resolve("kintsugi-origin.json"), "{\"cluster_id\":\"" + number + "\"}");
+      Files.writeString(disk.resolveSibling("cluster.key"), number.repeat(64));
+    }
+
+    assertThat(refusal("data1 data2", "A=")).contains("different stores");
+    assertThat(work.resolve("data2/kintsugi_store/cluster.key")).hasContent("2".repeat(64));
+  }
+
   private String refusal(String arguments, String variable) throws Exception {
     var command = new ArrayList<>(List.of("env", "KINTSUGI_NO_BUILD=1"));
     command.addAll(CREDENTIALS);
@@ -96,6 +110,7 @@ class MinioInvocationIT {
             "MINIO_ROOT_USER=" + ROOT,
             "MINIO_ROOT_PASSWORD_FILE=" + secret,
             "MINIO_DEFAULT_BUCKETS=private, site:download;inbox:upload",
+            "MINIO_STS_DURATION=24h",
             "MINIO_UPDATE=off");
     var body = NodeS3Client.randomBytes(1, 1 << 20);
     try (var node = start(variables, "data{1...3}");
@@ -130,7 +145,8 @@ class MinioInvocationIT {
       assertThat(s3.get("from-mkdir", "large")).isEqualTo(body);
       assertThat(status(node.s3Url() + "/site/page")).isEqualTo("403");
       var token = "Authorization: Bearer " + ROOT + ":" + secretOf(ROOT);
-      assertThat(status(node.httpUrl() + "/api/v1/origins/disk-1", "-H", token)).isEqualTo("200");
+      var replace = node.httpUrl() + "/api/v1/origins/disk-1/replace";
+      assertThat(status(replace, "-XPOST", "-H", token)).startsWith("20");
       assertThat(status(node.httpUrl() + "/api/v1/origins/disk-4", "-H", token)).isEqualTo("404");
     }
   }

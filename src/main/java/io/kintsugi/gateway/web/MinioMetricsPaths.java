@@ -15,6 +15,8 @@ public final class MinioMetricsPaths {
     return PATHS.matcher(path).matches();
   }
 
+  /// Says where the metrics are instead.
+  ///
   /// @param restPort null if this node has none
   public static String advice(@Nullable Integer restPort) {
     return "Kintsugi's Prometheus metrics are at /metrics on %s. They have other names than MinIO's, and need a token with the permission monitoring:read."

@@ -44,6 +44,9 @@ public final class StoreGuard {
   private static final Logger LOG = LoggerFactory.getLogger(StoreGuard.class);
   private static final String STORE_FILE = "store-id";
 
+  /// Exists from the generation of a cluster key until the store is recorded.
+  public static final String NEW_KEY_FILE = "key-is-new";
+
   /// A disk that takes longer is examined when its origin responds.
   private static final Duration DISK_TIMEOUT = Duration.ofSeconds(2);
 
@@ -95,7 +98,8 @@ public final class StoreGuard {
     if (rememberedStore != null) {
       return "this data directory was used with store " + rememberedStore;
     }
-    if (!keyExisted || config.mode() != NodeMode.SERVE || config.cluster() != null) {
+    boolean keySupplied = keyExisted && Files.notExists(config.dataDir().resolve(NEW_KEY_FILE));
+    if (!keySupplied || config.mode() != NodeMode.SERVE || config.cluster() != null) {
       return null;
     }
     var unmounted = probeDisks(config, this::findUnmounted).values();
@@ -226,6 +230,7 @@ public final class StoreGuard {
             } else if (inUse && !recorded) {
               if (!store.equals(rememberedStore)) {
                 SecretFile.write(storeFile, store + "\n");
+                Files.deleteIfExists(config.dataDir().resolve(NEW_KEY_FILE));
               }
               recorded = true;
             }

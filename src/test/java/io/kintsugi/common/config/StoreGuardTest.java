@@ -32,6 +32,13 @@ class StoreGuardTest {
   }
 
   @Test
+  void keyOfAnInterruptedFirstStartIsNotASuppliedOne() throws Exception {
+    Files.writeString(data.resolve(StoreGuard.NEW_KEY_FILE), "");
+    Files.writeString(data.resolve("cluster.key"), "5a".repeat(32));
+    assertThat(guardFor(UNMOUNTED).findFoundingDoubt()).isNull();
+  }
+
+  @Test
   void dataDirectoryRemembersItsStore() throws Exception {
     Files.writeString(data.resolve("store-id"), "1234\n");
     assertThat(guardFor(UNMOUNTED).findFoundingDoubt()).contains("used with store 1234");
