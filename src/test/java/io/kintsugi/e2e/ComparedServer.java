@@ -86,8 +86,10 @@ final class ComparedServer {
 
   /// Creates a user without rights, whatever earlier calls have done to that name.
   void replaceUser(String name) throws Exception {
-    var script = "mc admin user remove s %1$s || true; mc admin user add s %1$s %2$s";
-    RunningMinio.administer(work, url, script.formatted(name, RunningMinio.secretOf(name)));
+    var script =
+        "mc admin user remove s %1$s || true; mc admin user add s %1$s %2$s"
+            .formatted(name, RunningMinio.secretOf(name));
+    RunningMinio.administer(work, url, script);
   }
 
   Map<String, String> run(String caller, String call) throws Exception {
