@@ -125,7 +125,7 @@ read_credentials() {
 
 translate_credentials() {
   [ -n "$root_user" ] && [ -n "$root_password" ] \
-    || refuse "There is no default password; set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD, or their _FILE forms."
+    || refuse "There is no default password; set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD, or their _FILE forms (in Testcontainers: withUserName and withPassword)."
   [[ ${#root_user} -ge 3 && ${#root_password} -ge 8 && $root_user != *[:=,/[:space:]]* ]] \
     || refuse "MINIO_ROOT_USER needs at least 3 characters, without spaces or :=,/ and MINIO_ROOT_PASSWORD at least 8."
   [[ $root_password != [[:space:]]* && $root_password != *[[:space:]] ]] \

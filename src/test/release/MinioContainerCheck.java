@@ -4,9 +4,10 @@ import org.testcontainers.utility.DockerImageName;
 /// Starts Testcontainers' MinIO module with another image, and stores an object at once.
 void main(String[] args) throws Exception {
   var image = DockerImageName.parse(args[0]).asCompatibleSubstituteFor("minio/minio");
-  try (var minio = new MinIOContainer(image)) {
+  // Without these, the module sets no variables and relies on MinIO's default password.
+  try (var minio = new MinIOContainer(image).withUserName("admin").withPassword("test-password")) {
     long startNanos = System.nanoTime();
-    minio.start();
+    minio.withLogConsumer(frame -> IO.print(frame.getUtf8String())).start();
     send(minio, "PUT", "/photos", "");
     send(minio, "PUT", "/photos/cat", "meow");
     IO.println("First PUT after %.1f s".formatted((System.nanoTime() - startNanos) / 1e9));
