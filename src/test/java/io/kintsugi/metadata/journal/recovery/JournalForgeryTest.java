@@ -128,7 +128,9 @@ class JournalForgeryTest {
     var scanner = new JournalFileScanner(client.env(), KEYS, "evil", false, CLUSTER, mode, turns);
     boolean overtook =
         client.runOnContext(() -> {
-          var otherOrigin = turns.submit(() -> vertx.timer(overtakes ? 10_000 : 300));
+          // The result of a turn completes only after the next turn has begun.
+          var otherOrigin = vertx.timer(overtakes ? 10_000 : 300);
+          var _ = turns.submit(() -> otherOrigin);
           return scanner.scan(file).map(_ -> !otherOrigin.isComplete());
         });
     assertThat(overtook).isEqualTo(overtakes);
