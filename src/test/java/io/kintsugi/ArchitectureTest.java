@@ -104,6 +104,7 @@ class ArchitectureTest {
           "CrashPoint.INJECTOR",
           "DataDirectoryLock.LOCKED_FILES",
           "FileSystemIdentity.LAST_SYMLINKS",
+          "IdleBuffers.POOLS",
           "KernelSelector.SELECTED",
           "KernelSelector.STARTED",
           "KernelSelector.active",

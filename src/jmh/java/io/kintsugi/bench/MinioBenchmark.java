@@ -28,6 +28,7 @@ public final class MinioBenchmark implements Callable<Integer> {
   private static final int SPACE_OBJECTS = 67_000;
   private static final String SEAWEEDFS = "seaweedfs";
   private static final int SETTLE_SECONDS = 5;
+  private static final int IDLE_MINUTES = 3;
 
   private enum Side {
     KINTSUGI,
@@ -153,6 +154,10 @@ public final class MinioBenchmark implements Callable<Integer> {
           }
         }
         printMemory("after the last row");
+        if (!rows.isEmpty() && isSelected(MEMORY_ROW)) {
+          TimeUnit.MINUTES.sleep(IDLE_MINUTES);
+          printMemory("after " + IDLE_MINUTES + " idle minutes");
+        }
         stopStores();
       }
     }

@@ -270,6 +270,7 @@ public final class KintsugiNode {
     if (!factory.offline()) {
       // This occupies a core, which the first requests need. They use the scalar kernel.
       vertx.setTimer(KERNEL_SELECTION_DELAY_MILLIS, _ -> KernelSelector.warmUp());
+      IdleMemoryReleaser.start(vertx);
       var files = vertx.fileSystem();
       files
           .readFile(pendingAuditFile())

@@ -4,6 +4,7 @@ import io.kintsugi.core.MemoryBudgets;
 import io.vertx.core.buffer.Buffer;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.Deque;
 import java.util.concurrent.LinkedBlockingDeque;
 
 /// A process-wide, thread-safe pool of block-sized arrays. Reuse avoids zeroing and CPU cache
@@ -22,10 +23,10 @@ public final class BlockBufferPool {
   /// With assertions enabled, released arrays are overwritten to expose use after release.
   private static final boolean POISON_ON_RELEASE = BlockBufferPool.class.desiredAssertionStatus();
 
-  private static final LinkedBlockingDeque<byte[]> IDLE =
-      new LinkedBlockingDeque<>(MAX_IDLE_BLOCKS);
-  private static final LinkedBlockingDeque<byte[]> IDLE_CHUNKS =
-      new LinkedBlockingDeque<>(MAX_IDLE_BLOCKS / 2);
+  private static final Deque<byte[]> IDLE =
+      IdleBuffers.register(new LinkedBlockingDeque<>(MAX_IDLE_BLOCKS));
+  private static final Deque<byte[]> IDLE_CHUNKS =
+      IdleBuffers.register(new LinkedBlockingDeque<>(MAX_IDLE_BLOCKS / 2));
 
   private BlockBufferPool() {}
 
@@ -60,7 +61,7 @@ public final class BlockBufferPool {
     return lengthBytes == BLOCK_BYTES || lengthBytes == CHUNK_BYTES;
   }
 
-  private static LinkedBlockingDeque<byte[]> idleOf(int lengthBytes) {
+  private static Deque<byte[]> idleOf(int lengthBytes) {
     return lengthBytes == BLOCK_BYTES ? IDLE : IDLE_CHUNKS;
   }
 }

@@ -2,11 +2,13 @@ package io.kintsugi.storage.driver.local;
 
 import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.stream.BlockBufferPool;
+import io.kintsugi.core.stream.IdleBuffers;
 import io.kintsugi.storage.driver.StorageDriver;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.ref.Cleaner;
 import java.nio.ByteBuffer;
+import java.util.Deque;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.Semaphore;
 import java.util.function.Supplier;
@@ -35,7 +37,7 @@ final class OffHeapPool {
   private static final Cleaner CLEANER = Cleaner.create();
 
   /// LIFO, because the most recently used buffer may still be in the CPU cache.
-  private final ConcurrentLinkedDeque<ByteBuffer> idle = new ConcurrentLinkedDeque<>();
+  private final Deque<ByteBuffer> idle = IdleBuffers.register(new ConcurrentLinkedDeque<>());
 
   private final Supplier<ByteBuffer> allocator;
   private final int maxLeases;

@@ -3,6 +3,7 @@ package io.kintsugi.storage.driver.local;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.core.stream.IdleBuffers;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.support.OpenFileRegistry;
 import java.nio.ByteBuffer;
@@ -15,6 +16,13 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 class OffHeapPoolTest {
+
+  @Test
+  void unusedBuffersCanBeDropped() {
+    OffHeapPool.BLOCKS.release(OffHeapPool.BLOCKS.acquire());
+    IdleBuffers.dropAll();
+    assertThat(OffHeapPool.BLOCKS.idleCount()).isZero();
+  }
 
   @Test
   @Timeout(60)
