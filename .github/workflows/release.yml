@@ -25,6 +25,22 @@ jobs:
     needs: check
     uses: ./.github/workflows/ci.yml
 
+  site:
+    needs: check
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    container: buildpack-deps:bookworm-scm
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - run: bin/verify --site
+      - uses: actions/upload-artifact@v7
+        with:
+          name: site
+          path: target/site
+          overwrite: true
+
   build:
     needs: check
     strategy:
@@ -83,7 +99,7 @@ jobs:
 
   publish:
     if: github.ref_type == 'tag'
-    needs: [verify, install]
+    needs: [verify, install, site]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     # Two releases must not decide at the same time which of them is the latest.
@@ -97,7 +113,7 @@ jobs:
           persist-credentials: false
       - uses: actions/download-artifact@v8
         with:
-          pattern: "{amd64,arm64}"
+          pattern: "{amd64,arm64,site}"
           path: target/publish
       - uses: azure/setup-helm@v4
       - run: |

@@ -26,7 +26,7 @@
         <include>deploy/**</include>
       </includes>
       <!-- The Compose guide generates a cluster's secrets here. -->
-      <excludes><exclude>deploy/cluster/generated/**</exclude><exclude>deploy/cluster/secrets/**</exclude></excludes>
+      <excludes><exclude>deploy/cluster/generated/**</exclude><exclude>deploy/cluster/secrets/**</exclude><exclude>docs/site/**</exclude></excludes>
     </fileSet>
     <fileSet>
       <directory>${project.basedir}/target/lib/postgresql</directory>
