@@ -2,6 +2,7 @@
 
 The build is strict, so each warning fails it. Links to other servers are not checked.
 """
+import json
 import logging
 import os
 import posixpath
@@ -16,6 +17,8 @@ from mkdocs.utils import get_relative_url
 log = logging.getLogger("mkdocs.hooks")
 REPOSITORY = Path(__file__).resolve().parents[2]
 INDEX = "docs/README.md"
+# The many short sections of these references would come before the guides in most searches.
+UNSEARCHED = ("docs/reference/event-bus/#", "docs/reference/schema/#")
 
 
 class RepositoryLinks(Extension, Treeprocessor):
@@ -106,6 +109,14 @@ def on_page_content(html, page, config, files):
 
 
 def on_post_build(config):
+    check_anchors()
+    file = Path(config["site_dir"], "search/search_index.json")
+    index = json.loads(file.read_bytes())
+    index["docs"] = [entry for entry in index["docs"] if not entry["location"].startswith(UNSEARCHED)]
+    file.write_text(json.dumps(index))
+
+
+def check_anchors():
     for page, target, anchor in links.anchor_links:
         linked = links.files[target].page
         if not linked or f' id="{anchor}"' not in linked.content:

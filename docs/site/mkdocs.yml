@@ -13,7 +13,7 @@ theme:
   font: false
   logo: logo.svg
   favicon: logo.svg
-  palette: {primary: black, accent: amber}
+  palette: {primary: black}
   features: [navigation.tabs, navigation.indexes, navigation.sections]
 extra_css: [site.css]
 extra:
