@@ -32,7 +32,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Follows `docs/how-to/grow-into-a-cluster.md` with real processes, and then runs the resulting
+/// Grows a node into a cluster as `docs/how-to/run-a-cluster.md` describes, and then runs the
 /// cluster behind the HAProxy configuration in `deploy/` (F12, G5).
 @Tag("long")
 @ExtendWith(NodeLogs.class)
