@@ -137,6 +137,8 @@ public final class Extractor implements AutoCloseable {
       StoreIndex.BucketState bucket, String key, Consumer<SelectedVersion> action) {
     var versions =
         bucket.history(key).versions().filter(v -> bucket.exists(v, selection)).iterator();
+    // A bucket that was restored under another name keeps its history.
+    boolean wholeHistory = selection.includesBucket(bucket.names.lastEntry().getValue());
     boolean foundCurrent = false;
     while ((selection.allVersions() || !foundCurrent) && versions.hasNext()) {
       var version = versions.next();
@@ -144,7 +146,8 @@ public final class Extractor implements AutoCloseable {
       var deleted = index.retainedDeletion(version.id());
       boolean current = !foundCurrent && (deleted == null || selection.at() != null);
       foundCurrent |= current;
-      if (selection.includesBucket(name) && (selection.allVersions() || !version.marker())) {
+      if ((wholeHistory || selection.includesBucket(name))
+          && (selection.allVersions() || !version.marker())) {
         boolean isAlsoDirectory = current && bucket.hasDataUnder(key + "/", selection);
         action.accept(new SelectedVersion(name, key, version, deleted, current, isAlsoDirectory));
       }

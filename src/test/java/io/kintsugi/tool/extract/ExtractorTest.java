@@ -149,6 +149,7 @@ class ExtractorTest {
 
     store.journal(ChangeKind.BUCKET_REVIVED, new BucketChanges.BucketRevived(deletedSeq, "back"));
     store.share("back", good);
+    assertThat(files("--bucket", "back", "--at", before)).isEqualTo(Map.of("repo/config", "good"));
     assertThat(files("--bucket", "repo", "--at", before)).isEqualTo(Map.of("repo/config", "good"));
 
     store.journal(
