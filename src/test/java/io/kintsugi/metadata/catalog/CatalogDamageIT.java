@@ -36,6 +36,10 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.FinishRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
+import io.kintsugi.contract.catalog.CatalogRetainedContract;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ClientCopy;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
 import io.kintsugi.contract.catalog.CatalogScanContract.RecordOrphanCandidates;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.metadata.JournalContract;
@@ -43,6 +47,7 @@ import io.kintsugi.contract.metadata.JournalContract.JournalSynced;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.node.DatabaseContract;
 import io.kintsugi.contract.node.DatabaseContract.GetDatabaseStatus;
+import io.kintsugi.contract.retention.BucketRestoreContract;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -121,6 +126,9 @@ class CatalogDamageIT {
       var abort = new RetentionContract.AbandonedPage(null, false);
       assertThat(catalog.expectFailure(RetentionContract.EXPIRE_ABANDONED_PAGE, abort))
           .hasMessageContaining("still being checked");
+      var restore = new BucketRestoreContract.RestoreId("files", "1");
+      assertThat(catalog.expectFailure(BucketRestoreContract.RESTORE_PAGE, restore))
+          .hasMessageContaining("still being checked");
       catalog.put(catalog.openSession(), "files", "key");
       catalog.call(DELETE_OBJECTS, DELETE);
 
@@ -148,6 +156,12 @@ class CatalogDamageIT {
       assertDamaged(catalog.expectFailure(DELETE_OBJECTS, DELETE));
       unfence(catalog);
       assertDamaged(catalog.expectFailure(COMMIT_OBJECT, overwrite));
+      unfence(catalog);
+      var copy = new ClientCopy("c".repeat(32), overwrite.info(), WritePrecondition.NONE);
+      var share =
+          new ShareVersions(
+              "files", List.of(new SharedVersion("key", versionId, null, copy)), false);
+      assertDamaged(catalog.expectFailure(CatalogRetainedContract.SHARE_VERSIONS, share));
     }
   }
 

@@ -7,6 +7,7 @@ import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.metadata.JournalContract.SyncJournal;
 import io.kintsugi.contract.metadata.KeyRingContract;
+import io.kintsugi.contract.retention.BucketRestoreContract;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -36,7 +37,8 @@ public record CatalogDispatcher(
           CatalogContract.CREATE_BUCKET.address(),
           CatalogMultipartContract.CREATE_UPLOAD.address());
 
-  /// The calls by which lost rows would lead to the deletion of data, or of a key that it needs.
+  /// The calls by which lost rows would lead to the deletion of data, or of a key that it needs, or
+  /// to a restore that is reported as done but lacks objects.
   private static final Set<String> NEED_CHECKED_PAGES =
       Set.of(
           CatalogGcContract.RETIRE_SEGMENTS.address(),
@@ -45,6 +47,7 @@ public record CatalogDispatcher(
           RetentionContract.EXPIRE_PAGE.address(),
           RetentionContract.EXPIRE_IDLE_UPLOADS.address(),
           RetentionContract.EXPIRE_ABANDONED_PAGE.address(),
+          BucketRestoreContract.RESTORE_PAGE.address(),
           KeyRingContract.LIST_DATA_KEYS.address(),
           KeyRingContract.ENQUEUE_REWRITES.address());
 

@@ -14,6 +14,7 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
 import io.kintsugi.contract.catalog.CatalogRetainedContract;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareResults;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
 import io.kintsugi.contract.importer.CatalogImportContract;
 import io.kintsugi.contract.importer.KeptVersionContract;
 import io.kintsugi.contract.importer.SiteBucketContract;
@@ -28,6 +29,7 @@ import io.kintsugi.metadata.catalog.db.RequestBatcher;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.metadata.catalog.quota.GarbageQuota;
 import io.vertx.core.Future;
+import io.vertx.sqlclient.SqlConnection;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
@@ -146,12 +148,15 @@ public final class CatalogObjectHandlers {
               .compose(done -> integrity.requireNoLostKey(db, request.bucket(), keys).map(done));
         });
     Function<ShareVersions, Future<ShareResults>> share =
-        request ->
-            databases
-                .general()
-                .inTransactionAtMostOnce(
-                    tx -> new ShareTransaction(request, dispatcher.env(), retentionCap).run(tx))
-                .onSuccess(_ -> CrashPoint.SHARE_COMMITTED.hit());
+        request -> {
+          var keys = request.versions().stream().map(SharedVersion::key).toList();
+          Function<SqlConnection, Future<ShareResults>> transaction =
+              tx -> new ShareTransaction(request, dispatcher.env(), retentionCap).run(tx);
+          return integrity
+              .requireNoLostKey(db, request.bucket(), keys)
+              .compose(_ -> databases.general().inTransactionAtMostOnce(transaction))
+              .onSuccess(_ -> CrashPoint.SHARE_COMMITTED.hit());
+        };
     dispatcher.handle(
         CatalogRetainedContract.SHARE_VERSIONS,
         JOURNAL_SYNC,
