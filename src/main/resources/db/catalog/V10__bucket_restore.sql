@@ -31,6 +31,10 @@ SELECT b.bucket_id, b.name FROM bucket_restore r JOIN bucket b
     ON (b.name = r.bucket OR b.deleted_name = r.bucket) AND b.created = r.bucket_created
  WHERE r.state = 'running';
 
+-- Whether a stored time is not after `moment`. Those after `ahead` are from a clock that was wrong.
+CREATE FUNCTION is_past(shown timestamptz, moment timestamptz, ahead timestamptz) RETURNS boolean
+LANGUAGE sql IMMUTABLE AS $$ SELECT shown <= moment OR shown > ahead $$;
+
 -- Walks the selected keys in order, and returns the current version (head) of each, and the one that
 -- was current at `moment` (target). Without a moment, the target is the last version with data, or the
 -- head if that has data. A target is never a delete marker.
@@ -48,6 +52,9 @@ SET enable_bitmapscan = off AS $$
 DECLARE
   top CONSTANT bigint := 9223372036854775807;
   deadline CONSTANT timestamptz := clock_timestamp() + interval '1 second';
+  -- NULL without a moment, which leaves is_past unknown.
+  ahead CONSTANT timestamptz := CASE corrected_time('infinity') <= moment
+    WHEN true THEN clock_timestamp() WHEN false THEN 'infinity' END;
   budget integer := 25000;
   lowest text COLLATE "C" := from_key;
   start text COLLATE "C";
@@ -78,8 +85,8 @@ BEGIN
       END IF;
       IF next_retained < lowest OR next_retained = '' THEN
         SELECT r.key, r.version_id, r.seq, marker,
-               coalesce(coalesce(committed, created) <= moment AND deleted_at > moment, NOT marker)
-                 AS matches INTO kept
+               coalesce(is_past(coalesce(committed, created), moment, ahead)
+                        AND NOT is_past(deleted_at, moment, ahead), NOT marker) AS matches INTO kept
           FROM (SELECT * FROM retained_version WHERE bucket_id = bucket AND key >= lowest
                  ORDER BY key, seq DESC LIMIT 1) r LEFT JOIN version USING (version_id);
         next_retained := kept.key;
@@ -91,7 +98,7 @@ BEGIN
                        ORDER BY key OFFSET 100 LIMIT 1);
         END IF;
         SELECT o.key, version_id, seq, marker,
-               coalesce(coalesce(committed, created) <= moment, NOT marker) AS matches INTO live
+               coalesce(is_past(coalesce(committed, created), moment, ahead), NOT marker) AS matches INTO live
           FROM (SELECT key, version_id FROM object WHERE bucket_id = bucket AND key >= lowest
                    AND key <= coalesce(horizon, repeat(chr(1114111), 256))
                  ORDER BY key LIMIT 1) o LEFT JOIN version USING (version_id);
@@ -115,7 +122,7 @@ BEGIN
       IF NOT head.matches THEN
         SELECT * INTO best FROM (
           SELECT version_id, seq, marker,
-                 coalesce(coalesce(committed, created) <= moment, NOT marker) AS matches,
+                 coalesce(is_past(coalesce(committed, created), moment, ahead), NOT marker) AS matches,
                  row_number() OVER (ORDER BY seq DESC ROWS UNBOUNDED PRECEDING) AS n
             FROM version WHERE bucket_id = bucket AND key = entry AND noncurrent AND seq < below) v
          WHERE matches OR n = 200 LIMIT 1;
@@ -129,7 +136,8 @@ BEGIN
       ELSE
         SELECT * INTO other FROM (
           SELECT r.version_id, r.seq, v.marker,
-                 coalesce(v.since <= moment AND r.deleted_at > moment, NOT v.marker) AS matches,
+                 coalesce(is_past(v.since, moment, ahead) AND NOT is_past(r.deleted_at, moment, ahead),
+                          NOT v.marker) AS matches,
                  row_number() OVER (ORDER BY r.seq DESC ROWS UNBOUNDED PRECEDING) AS n
             FROM retained_version r, LATERAL (
               SELECT marker, coalesce(committed, created) AS since FROM version

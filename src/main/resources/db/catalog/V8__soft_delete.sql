@@ -127,7 +127,7 @@ CREATE FUNCTION lock_data_owners(ids uuid[]) RETURNS bigint LANGUAGE sql AS $$
      ORDER BY version_id FOR NO KEY UPDATE) locked
 $$;
 
--- Marks the segments of versions or parts as dead since `times`, or else `at`, and returns the heal
+-- Marks the segments of versions or parts as dead since `times`, at most `at`, and returns the heal
 -- tasks that this closes. Each statement sees what was committed while the previous one waited for
 -- locks: first restriped segments, then new heal tasks.
 CREATE FUNCTION mark_segments_dead(owners uuid[], times timestamptz[], at timestamptz)
@@ -140,7 +140,7 @@ BEGIN
     WHERE live AND ((owner_id = ANY(owners) AND owner_id <> write_id)
                     OR (write_id = ANY(owners) AND owner_id = write_id))
     ORDER BY write_id FOR NO KEY UPDATE;
-  UPDATE segment SET live = false, deleted_at = coalesce(times[array_position(owners, owner_id)], at)
+  UPDATE segment SET live = false, deleted_at = least(times[array_position(owners, owner_id)], at)
    WHERE live AND ((owner_id = ANY(owners) AND owner_id <> write_id)
                    OR (write_id = ANY(owners) AND owner_id = write_id));
   RETURN QUERY
@@ -168,6 +168,20 @@ END $$;
 CREATE TRIGGER record_tombstone AFTER UPDATE OF deleted_seq, retained ON version FOR EACH ROW
   WHEN ((NEW.marker OR NEW.data_id IS NOT NULL) AND NEW.deleted_seq IS NOT NULL AND NOT NEW.retained)
   EXECUTE FUNCTION record_tombstone();
+
+-- A time in the future dates from a clock that was ahead, and stands for the moment of its correction.
+CREATE FUNCTION corrected_time(shown timestamptz) RETURNS timestamptz LANGUAGE sql AS $$
+  SELECT coalesce(min(first_shown), shown) FROM clock_lag
+   WHERE shown > clock_timestamp() AND corrected IS NULL AND mark > clock_timestamp()
+$$;
+
+-- The purges that an operator has confirmed, until their last page.
+CREATE TABLE bucket_purge (
+  id          bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+  bucket_id   integer NOT NULL,
+  through_seq bigint NOT NULL,
+  before      timestamptz
+);
 
 -- The changes up to `seq` were made before the store had run for `run_millis`.
 CREATE TABLE run_clock (
@@ -208,6 +222,7 @@ $$;
 -- Derives what is not journaled, at the end of a rebuild. Sequence numbers may be used again.
 CREATE FUNCTION rebuild_retention_state() RETURNS void LANGUAGE sql AS $$
   DELETE FROM run_clock;
+  DELETE FROM bucket_purge;
   DELETE FROM version_tombstone;
   INSERT INTO version_tombstone SELECT version_id FROM version
    WHERE (marker OR data_id IS NOT NULL) AND deleted_seq IS NOT NULL AND NOT retained;

@@ -171,6 +171,40 @@ class BucketRestoreIT {
     assertThat(data()).isEqualTo(after);
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"soft-ahead", "versioned-ahead", "soft-ahead-since-creation"})
+  void changesByAClockThatWasAheadPrecedeItsCorrection(String kind) {
+    create(kind);
+    put("changed", "deleted");
+    var beforeJump = now();
+    var original = data();
+    put("changed", "new");
+    delete("deleted");
+    var wrong = "'" + (kind.endsWith("creation") ? beforeJump.minusSeconds(600) : beforeJump) + "'";
+    catalog.sql(
+        """
+        UPDATE version SET committed = now() + '1 year' WHERE coalesce(committed, created) > %1$s
+           AND bucket_id = find_bucket('%2$s', NULL);
+        UPDATE retained_version SET deleted_at = now() + '1 year' WHERE bucket_id = find_bucket('%2$s', NULL);
+        UPDATE bucket SET created = now() + '1 year', retained_since = now() + '1 year'
+         WHERE name = '%2$s' AND created > %1$s;
+        DELETE FROM clock_lag;
+        INSERT INTO clock_lag VALUES (now() + '1 year', now(), now())
+        """
+            .formatted(wrong, bucket));
+    var good = now();
+    var before = data();
+    put("changed");
+    delete("new");
+
+    assertThat(counts(run(to(good)))).isEqualTo("{changed=1, returned=1}");
+    assertThat(data()).isEqualTo(before);
+    if (!kind.endsWith("creation")) {
+      run(to(beforeJump));
+      assertThat(data()).isEqualTo(original);
+    }
+  }
+
   @Test
   void expiryWaitsForARunningRestore() {
     create("versioned-expiring");

@@ -310,6 +310,51 @@ class RetainedVersionIT {
   }
 
   @Test
+  void deletionByAClockThatWasAheadAgesFromItsCorrectionAndFreesItsSpace() {
+    var version = put("k");
+    delete("k", null);
+    catalog.sql(
+        "UPDATE retained_version SET deleted_at = now() + '1 year' WHERE version_id = '%s'"
+            .formatted(version));
+    catalog.sql("INSERT INTO clock_lag VALUES (now() + '1 year', now(), now())");
+    runForTwoHours();
+    assertThat(isLive(version)).isTrue();
+
+    catalog.sql("UPDATE clock_lag SET first_shown = now() - interval '2 hours'");
+    collect();
+    catalog.sql("DELETE FROM clock_lag");
+
+    assertThat(isLive(version)).isFalse();
+    assertThat(catalog.sql("SELECT count(*) FROM segment WHERE deleted_at > now()")).isZero();
+  }
+
+  @Test
+  void interruptedPurgeContinuesAfterARestartAndSparesLaterDeletions() {
+    var large = put("large");
+    var rest = put("rest");
+    delete("large", null);
+    delete("rest", null);
+    var resize = "UPDATE version SET segments = %d WHERE version_id = '%s'";
+    catalog.sql(resize.formatted(20_000, large));
+    assertThat(purge().versions()).isEqualTo(1);
+    catalog.sql(resize.formatted(1, large));
+    var later = put("later");
+    delete("later", null);
+    collect();
+    assertThat(isLive(rest)).as("left to the request that counts it").isTrue();
+
+    try (var restarted = CatalogFixture.onSameDatabase(catalog)) {
+      long epoch = restarted.call(ACQUIRE_LEASE, new AcquireLease(GC_LEASE, "me")).epoch();
+      restarted.call(RETIRE_SEGMENTS, new RetireSegments(epoch, 500, true));
+      restarted.call(RETIRE_SEGMENTS, new RetireSegments(epoch, 500, true));
+    }
+
+    assertThat(isLive(rest)).isFalse();
+    assertThat(isLive(later)).isTrue();
+    assertThat(catalog.sql("SELECT count(*) FROM bucket_purge")).isZero();
+  }
+
+  @Test
   void deletedBucketIsDroppedAtTheEndOfItsPeriod() {
     var count = "SELECT count(*) FROM bucket WHERE deleted_name = '" + bucket + "'";
     catalog.call(DELETE_BUCKET, new DeleteBucket(bucket));

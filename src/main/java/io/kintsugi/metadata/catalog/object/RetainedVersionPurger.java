@@ -28,24 +28,31 @@ import org.jspecify.annotations.Nullable;
 ///
 /// A period has ended once both PostgreSQL's clock and `run_clock` say so. The latter adds up the
 /// monotonic time between two GC passes of one process, so no change of the date can advance it.
+///
+/// A request is recorded with its first page. If its caller stops, GC passes purge the rest.
 public final class RetainedVersionPurger {
   private static final Duration TIME_PER_CALL = Duration.ofSeconds(2);
+
+  /// Until requests have paused for this long, their pages are left to them, so they count them all.
+  private static final Duration REQUEST_PAUSE = Duration.ofSeconds(10);
 
   /// Writes nothing unless something is retained.
   private static final String ADVANCE_CLOCK =
       "SELECT advance_run_clock($1, $2) WHERE EXISTS (SELECT FROM bucket_usage WHERE"
           + " retained_versions > 0) OR EXISTS (SELECT FROM bucket WHERE deleted_seq IS NOT NULL)";
 
-  /// Selects the buckets in which a period has ended, or only bucket `$1`.
+  /// Selects the ended periods and, if `$2`, the unfinished requests of all buckets, or of `$1`.
   private static final String FIND_DUE =
       """
-      SELECT bucket_id, through_seq, before FROM bucket b, LATERAL (
-        SELECT seq AS through_seq, now() - soft_delete_seconds * interval '1 s' AS before FROM run_clock
-         WHERE run_millis <= (SELECT max(run_millis) FROM run_clock) - coalesce(soft_delete_seconds, 0) * 1000
-         ORDER BY run_millis DESC LIMIT 1) due
-       WHERE ($1::int IS NULL OR bucket_id = $1) AND (deleted_seq <= through_seq OR through_seq >= (
-         SELECT min(deleted_seq) FROM retained_version r WHERE r.bucket_id = b.bucket_id AND NOT kept))
-         AND bucket_id NOT IN (SELECT bucket_id FROM restoring_bucket)
+      SELECT * FROM (
+        SELECT bucket_id, through_seq, before FROM bucket b, LATERAL (
+          SELECT seq AS through_seq, now() - soft_delete_seconds * interval '1 s' AS before FROM run_clock
+           WHERE run_millis <= (SELECT max(run_millis) FROM run_clock) - coalesce(soft_delete_seconds, 0) * 1000
+           ORDER BY run_millis DESC LIMIT 1) due
+         WHERE deleted_seq <= through_seq OR through_seq >= (
+           SELECT min(deleted_seq) FROM retained_version r WHERE r.bucket_id = b.bucket_id AND NOT kept)
+        UNION ALL SELECT bucket_id, through_seq, before FROM bucket_purge WHERE $2) scope
+       WHERE ($1::int IS NULL OR bucket_id = $1) AND bucket_id NOT IN (SELECT bucket_id FROM restoring_bucket)
        ORDER BY random()
       """;
 
@@ -55,9 +62,17 @@ public final class RetainedVersionPurger {
 
   private static final String LOCK_BY_NAME =
       """
-      SELECT bucket_id, coalesce($3, (SELECT seq FROM change_sequence)), $4::timestamptz FROM bucket
-       WHERE bucket_id = (SELECT find_bucket($1, $2)) FOR NO KEY UPDATE
+      WITH scope AS (
+        SELECT bucket_id, coalesce($3, (SELECT seq FROM change_sequence)), $4::timestamptz FROM bucket
+         WHERE bucket_id = (SELECT find_bucket($1, $2)) FOR NO KEY UPDATE
+      ), recorded AS (
+        INSERT INTO bucket_purge (bucket_id, through_seq, before) SELECT * FROM scope WHERE $3 IS NULL
+      )
+      SELECT * FROM scope
       """;
+
+  private static final String END_REQUEST =
+      "DELETE FROM bucket_purge WHERE (bucket_id, through_seq, before) IS NOT DISTINCT FROM ($1, $2, $3)";
 
   /// A page has at most 1,000 versions, and about 20,000 segments.
   private static final String FIND_PAGE =
@@ -65,7 +80,8 @@ public final class RetainedVersionPurger {
       SELECT version_id, entries FROM (
         SELECT *, sum(segments) OVER (ORDER BY deleted_seq) - segments AS preceding_segments FROM (
           SELECT version_id, deleted_seq FROM retained_version
-           WHERE bucket_id = $1 AND deleted_seq <= $2 AND (deleted_at >= $3) IS NOT TRUE AND NOT kept
+           WHERE bucket_id = $1 AND deleted_seq <= $2 AND NOT kept
+             AND (deleted_at >= $3 AND corrected_time(deleted_at) >= $3) IS NOT TRUE
            ORDER BY deleted_seq LIMIT 1000) r, LATERAL (
           SELECT segments, %s AS entries FROM version v WHERE version_id = r.version_id AND retained OFFSET 0) v) page
        WHERE preceding_segments < 20000 ORDER BY deleted_seq
@@ -75,7 +91,7 @@ public final class RetainedVersionPurger {
   private static final String FIND_EMPTY_BUCKET =
       """
       SELECT deleted_seq FROM bucket
-       WHERE bucket_id = $1 AND deleted_seq <= $2 AND (deleted_at >= $3) IS NOT TRUE
+       WHERE bucket_id = $1 AND deleted_seq <= $2 AND (corrected_time(deleted_at) >= $3) IS NOT TRUE
          AND NOT EXISTS (SELECT FROM bucket_usage WHERE bucket_id = $1 AND retained_versions > 0)
       """;
 
@@ -86,14 +102,17 @@ public final class RetainedVersionPurger {
   private final RuntimeEnvironment env;
   private @Nullable UUID tickId;
   private long tickNanos;
+  private long resumeNanos;
 
   public RetainedVersionPurger(Database db, RuntimeEnvironment env) {
     this.db = db;
     this.env = env;
+    resumeNanos = env.nanos();
   }
 
   public Future<Purged> purge(PurgeRetained request) {
     SqlIds.requireText("bucket", request.bucket());
+    resumeNanos = env.nanos() + REQUEST_PAUSE.toNanos();
     var before = request.before() == null ? null : request.before().atOffset(ZoneOffset.UTC);
     return purgePage(tx ->
         Database.run(
@@ -120,8 +139,13 @@ public final class RetainedVersionPurger {
           }
           tickId = ticks.iterator().next().getUUID(0);
           tickNanos = env.nanos();
-          return db.query(FIND_DUE, (Object) null).compose(due -> purgeEach(due.iterator(), false));
+          return db.query(FIND_DUE, null, resumesRequests())
+              .compose(due -> purgeEach(due.iterator(), false));
         });
+  }
+
+  private boolean resumesRequests() {
+    return env.nanos() - resumeNanos >= 0;
   }
 
   /// Looks at each bucket again under its lock, because its period may have been lengthened.
@@ -130,8 +154,9 @@ public final class RetainedVersionPurger {
       return Future.succeededFuture(purgedAny);
     }
     int id = buckets.next().getInteger(0);
-    return purgePage(
-            tx -> Database.run(tx, LOCK_BY_ID, id).compose(_ -> Database.run(tx, FIND_DUE, id)))
+    return purgePage(tx ->
+            Database.run(tx, LOCK_BY_ID, id)
+                .compose(_ -> Database.run(tx, FIND_DUE, id, resumesRequests())))
         .map(page -> purgedAny || page.versions() > 0)
         .compose(any ->
             env.nanos() - tickNanos > TIME_PER_CALL.toNanos()
@@ -157,6 +182,10 @@ public final class RetainedVersionPurger {
     var page = Database.run(tx, FIND_PAGE, bucketId, throughSeq, scope.getValue(2));
     var empty = Database.run(tx, FIND_EMPTY_BUCKET, bucketId, throughSeq, scope.getValue(2));
     return Future.all(page, empty, tx.query("SET LOCAL enable_bitmapscan = on").execute())
+        .compose(_ ->
+            page.result().size() == 0
+                ? Database.run(tx, END_REQUEST, bucketId, throughSeq, scope.getValue(2))
+                : Future.succeededFuture())
         .compose(_ -> {
           var ids = SqlRows.map(page.result(), row -> SqlIds.hex(row.getUUID(0)));
           var dropped = SqlRows.longs(empty.result());

@@ -38,7 +38,7 @@ final class BucketHistoryQuery {
   static final String BUCKETS =
       """
       SELECT b.*, clock_timestamp() AS now,
-             CASE WHEN versioning IS NULL THEN retained_since ELSE created END AS earliest,
+             corrected_time(CASE WHEN versioning IS NULL THEN retained_since ELSE created END) AS earliest,
              EXISTS (SELECT FROM import_bucket i JOIN import_task t ON t.id = i.import_id
                       WHERE i.name = b.name AND t.state <> 'cancelled') AS importing
         FROM bucket b WHERE (name = $1 OR deleted_name = $1)
@@ -47,7 +47,8 @@ final class BucketHistoryQuery {
   /// If no bucket existed at the time, the nearest one explains the refusal.
   private static final String BUCKET_AT =
       BUCKETS
-          + " ORDER BY created <= $2 AND coalesce(deleted_at, 'infinity') > $2 DESC,"
+          + " ORDER BY corrected_time(created) <= $2"
+          + " AND coalesce(corrected_time(deleted_at), 'infinity') > $2 DESC,"
           + " greatest(created - $2, $2 - created), deleted_seq DESC LIMIT 1";
 
   /// Compares head and target of each row of a page. `$2` is the sequence number after which a

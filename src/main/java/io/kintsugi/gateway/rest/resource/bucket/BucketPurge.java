@@ -16,7 +16,9 @@ import io.vertx.core.Promise;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,7 +34,10 @@ final class BucketPurge {
   private final RuntimeEnvironment env;
   private final String name;
   private final Options options;
-  private @Nullable Long throughSeq;
+
+  /// The last deletion to purge, for each bucket that is not finished.
+  private final Map<Bucket, Long> throughSeqs = new HashMap<>();
+
   private long versions;
   private long bytes;
 
@@ -102,20 +107,27 @@ final class BucketPurge {
               .formatted(
                   name, buckets.stream().mapToLong(b -> b.usage().retainedVersions()).sum()));
     }
-    return SequentialFutures.forEach(
-        buckets, bucket -> SequentialFutures.repeat(() -> purgeBatch(bucket)));
+    return SequentialFutures.forEach(buckets, this::purgeBatch)
+        .compose(_ ->
+            SequentialFutures.forEach(
+                List.copyOf(throughSeqs.keySet()),
+                bucket -> SequentialFutures.repeat(() -> purgeBatch(bucket))));
   }
 
-  /// The first batch fixes the last deletion to purge, so that later ones stay retained.
+  /// The first batch fixes the last deletion to purge, so that later ones stay retained. From then
+  /// on, the catalog finishes the purge if this node stops.
   private Future<Boolean> purgeBatch(Bucket bucket) {
+    var throughSeq = throughSeqs.remove(bucket);
     var request = new PurgeRetained(name, deletedSeq(bucket), options.before(), throughSeq);
     return env.bus()
         .request(CatalogRetainedContract.PURGE_RETAINED, request)
         .map(purged -> {
           versions += purged.versions();
           bytes += purged.bytes();
-          throughSeq = purged.versions() == 0 ? null : purged.throughSeq();
-          return throughSeq != null;
+          if (purged.versions() > 0) {
+            throughSeqs.put(bucket, purged.throughSeq());
+          }
+          return purged.versions() > 0;
         });
   }
 }
