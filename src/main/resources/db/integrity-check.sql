@@ -4,6 +4,9 @@
 CREATE FUNCTION pg_temp.get_raw_page(text, bigint) RETURNS bytea
   AS '$libdir/pageinspect', 'get_raw_page_1_9' LANGUAGE c STRICT;
 
+CREATE FUNCTION pg_temp.get_raw_page(text, fork text, bigint) RETURNS bytea
+  AS '$libdir/pageinspect', 'get_raw_page_fork_1_9' LANGUAGE c STRICT;
+
 CREATE FUNCTION pg_temp.bt_page_items(page bytea, OUT itemoffset smallint, OUT ctid tid,
     OUT itemlen smallint, OUT nulls bool, OUT vars bool, OUT data text, OUT dead bool,
     OUT htid tid, OUT tids tid[]) RETURNS SETOF record
@@ -43,6 +46,29 @@ BEGIN
     END IF;
   END LOOP;
   RETURN found_zero;
+END $$;
+
+-- Reads only the pages that have changed since the last vacuum. After its 24-byte header, a page of
+-- the visibility map has two bits for each of 32,672 blocks.
+CREATE FUNCTION pg_temp.has_unvacuumed_zero_page(heap regclass) RETURNS bool LANGUAGE plpgsql AS $$
+DECLARE
+  name text := heap::text;
+  blocks bigint;
+  map bytea;
+BEGIN
+  -- Locks the table against truncation.
+  EXECUTE format('SELECT FROM %s LIMIT 0', heap);
+  blocks := pg_temp.page_count(heap);
+  FOR map_block IN 0 .. blocks / 32672 LOOP
+    map := CASE WHEN map_block < pg_relation_size(heap, 'vm') / 8192
+                THEN pg_temp.get_raw_page(name, 'vm', map_block) END;
+    IF EXISTS (SELECT FROM generate_series(0, least(32672, blocks - map_block * 32672)::int - 1) n
+                WHERE CASE WHEN get_bit(map, 24 * 8 + 2 * n) = 1 THEN false
+                      ELSE get_byte(pg_temp.get_raw_page(name, map_block * 32672 + n), 19) = 0 END) THEN
+      RETURN true;
+    END IF;
+  END LOOP;
+  RETURN false;
 END $$;
 
 -- The entries of an index, and the row addresses to which they refer.

@@ -23,6 +23,9 @@ public final class DatabaseIntegrityCheck {
   public enum Depth {
     /// Like [#PAGES], for only the tables that tell whether a bucket or a key exists.
     KEYS,
+    /// Like [#KEYS], but only if a page of keys that has changed since the last vacuum is all zeros.
+    /// Only for such a page do queries not take the index's word.
+    CHANGED_KEYS,
     /// Like [#PAGES], for the smallest tables, up to [DatabaseIntegrityCheck#STARTUP_BYTES] in all.
     STARTUP,
     /// Like [#PAGES], but slowly for the first 20 seconds, in which a node that has just started
@@ -102,6 +105,8 @@ public final class DatabaseIntegrityCheck {
       var query =
           switch (depth) {
             case KEYS -> KEY_TABLES;
+            case CHANGED_KEYS ->
+                KEY_TABLES + " AND (SELECT pg_temp.has_unvacuumed_zero_page('object'))";
             case STARTUP -> STARTUP_TABLES;
             case AFTER_START, PAGES, COMPLETE -> TABLES + SMALLEST_FIRST;
           };

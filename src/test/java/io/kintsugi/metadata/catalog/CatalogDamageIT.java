@@ -166,6 +166,20 @@ class CatalogDamageIT {
   }
 
   @Test
+  void uncheckedPageThatWasNotVacuumedShortensNoListing() throws Exception {
+    try (var first = startWithZeroed("object");
+        var blocker = first.connect();
+        var catalog = startUnchecked(first, blocker)) {
+      assertDamaged(
+          catalog.expectFailure(LIST_OBJECTS, new ListObjects("files", "", null, null, 10)));
+      unfence(catalog);
+      assertDamaged(catalog.expectFailure(LIST_VERSIONS, VERSIONS));
+      unfence(catalog);
+      assertDamaged(catalog.expectFailure(FIND_OBJECT, FIND));
+    }
+  }
+
+  @Test
   void uncheckedPageHidesNoVersion() throws Exception {
     // Leaves the first version alone on the page that is zeroed.
     var supersede =

@@ -72,6 +72,7 @@ public final class CatalogIntegrityMonitor {
   private long nextKeyCheckNanos;
   private boolean checkingKeys;
   private boolean hasUncheckedPages;
+  private @Nullable Future<Void> changedKeysCheck;
   private Duration comparisonDuration = Duration.ZERO;
   private long nextComparisonNanos;
   private long comparedHorizon;
@@ -141,7 +142,21 @@ public final class CatalogIntegrityMonitor {
       checkKeys();
     }
     var id = versionId == null ? null : SqlIds.uuidOrNull(versionId);
-    return requireNoLostRow(db, bucket, List.of(key), id).compose(_ -> Future.failedFuture(cause));
+    return awaitCompleteKeys()
+        .compose(_ -> requireNoLostRow(db, bucket, List.of(key), id))
+        .compose(_ -> Future.failedFuture(cause));
+  }
+
+  /// Completes once no unchecked page can hide a key from a listing. The first call after a start
+  /// reads the pages for which the index does not answer.
+  public Future<Void> awaitCompleteKeys() {
+    if (!hasUncheckedPages) {
+      return Future.succeededFuture();
+    }
+    if (changedKeysCheck == null || changedKeysCheck.failed()) {
+      changedKeysCheck = check(Depth.CHANGED_KEYS, false);
+    }
+    return changedKeysCheck;
   }
 
   /// Fences the catalog if an unchecked page has lost one of the keys. A write that took it for
@@ -271,7 +286,7 @@ public final class CatalogIntegrityMonitor {
         });
     return Future.fromCompletionStage(result, context)
         .onSuccess(_ -> {
-          if (depth != Depth.KEYS) {
+          if (depth != Depth.KEYS && depth != Depth.CHANGED_KEYS) {
             lastPassedNanos = env.nanos();
             hasUncheckedPages = false;
           }

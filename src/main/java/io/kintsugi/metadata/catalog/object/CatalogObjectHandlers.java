@@ -162,11 +162,15 @@ public final class CatalogObjectHandlers {
         JOURNAL_SYNC,
         dispatcher.metadataRate().byBucket(ShareVersions::bucket, share));
     var listing = new ObjectListQuery(databases.general());
-    dispatcher.handle(CatalogContract.LIST_OBJECTS, CHECK_FENCE, listing::list);
+    dispatcher.handle(
+        CatalogContract.LIST_OBJECTS,
+        CHECK_FENCE,
+        request -> integrity.awaitCompleteKeys().compose(_ -> listing.list(request)));
+    var versions = new VersionListQuery(databases.general());
     dispatcher.handle(
         CatalogContract.LIST_VERSIONS,
         CHECK_FENCE,
-        new VersionListQuery(databases.general())::list);
+        request -> integrity.awaitCompleteKeys().compose(_ -> versions.list(request)));
     var updater = new VersionAttributeUpdater(databases.general(), dispatcher.env(), retentionCap);
     dispatcher.handle(
         CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES,
