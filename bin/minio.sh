@@ -44,6 +44,31 @@ is_off() {
   [[ ${1,,} =~ ^(off|false|f|no|0|disabled?)$ ]]
 }
 
+# Tests that no user but root can change what an absolute path leads to.
+is_controlled_by_root() {
+  local steps
+  steps=$(namei -l -- "$1") \
+    && ! grep -qvE '^f: |^-|^(l.{9}|d....-..-.|d.{8}[tT]) +root |^d.{7}-. +root +root ' <<<"$steps"
+}
+
+# The arguments are an absolute path and what it has led to. With a link, the node's user could make
+# root read any file for it, or start the next node as root.
+check_links() {
+  [[ $UID != 0 || $1 == "$2" ]] || is_controlled_by_root "$1" \
+    || refuse "$1 leads through a link that another user than root could have made; name its target instead."
+}
+
+# Sets $value to the content of a file. Checks the open file, since a running node can swap the path.
+read_file() {
+  local path
+  path=$(realpath -ms -- "$1")
+  # shellcheck disable=SC2094 # Nothing is written.
+  {
+    check_links "$path" "$(readlink /proc/self/fd/0)"
+    value=$(cat)
+  } <"$path"
+}
+
 read_arguments() {
   local option
   while [ $# -gt 0 ]; do
@@ -85,6 +110,7 @@ add_volumes() {
   fi
   [[ $1 != *[{}]* && -n $1 ]] || refuse "'$1' is not a directory or a range; write a range with three dots, as in /data{1...4}."
   item=$(realpath -m -- "$1")
+  check_links "$(realpath -ms -- "$1")" "$item"
   [[ " ${volumes[*]} " != *" $item "* ]] || refuse "$item is given twice; name each directory once."
   volumes+=("$item")
 }
@@ -95,12 +121,13 @@ read_environment_file() {
   take CONFIG_ENV_FILE
   [ -n "$value" ] || return 0
   [ -f "$value" ] && [ -r "$value" ] || refuse "MINIO_CONFIG_ENV_FILE names $value, which cannot be read; mount it, or unset the variable."
-  while IFS= read -r line || [ -n "$line" ]; do
+  read_file "$value"
+  while IFS= read -r line; do
     [[ $line =~ $assignment ]] || continue
     line=${BASH_REMATCH[3]}
     [[ $line != \"*\" && $line != \'*\' ]] || line=${line:1:-1}
     printf -v "${BASH_REMATCH[2]}" %s "$line"
-  done <"$value"
+  done <<<"$value"
 }
 
 # Sets $value. The arguments are the variable, its former name and its default file in /run/secrets.
@@ -111,7 +138,9 @@ take_secret() {
   [[ $file == /* || -f $file ]] || file=/run/secrets/$file
   [ -z "$value" ] || [ -r "$file" ] || refuse "MINIO_$1_FILE names a file that user $UID cannot read; mount it, or unset the variable."
   take "$1" "$2"
-  [ ! -f "$file" ] || value=$(sed -E 's/^\s+|\s+$//g' "$file")
+  [ -f "$file" ] || return 0
+  read_file "$file"
+  value=$(sed -E 's/^\s+|\s+$//g' <<<"$value")
 }
 
 # Sets $root_user and $root_password, which may be empty.
@@ -176,7 +205,7 @@ find_certificates() {
     ! compgen -G "${directory:-/nonexistent}/*/private.key" >/dev/null \
       || refuse "Certificates per host name are not supported; put one for all names into $directory/public.crt."
   done
-  certs=${directory:+$(realpath -- "$directory")}
+  certs=${directory:+$(realpath -s -- "$directory")}
   if [ -z "$certs" ]; then
     [ "$scheme" != https ] || refuse "MINIO_SCHEME is https; put public.crt and private.key into /certs."
   elif [ ! -r "$certs/public.crt" ] || [ ! -r "$certs/private.key" ]; then
@@ -240,7 +269,7 @@ check_volume() {
   found=$(compgen -G "$1/.minio.sys" || compgen -G "$1/*/.minio.sys") || true
   for directory in "$1"/*/; do
     name=${directory%/} name=${name##*/}
-    [[ $name =~ ^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$ && $certs/ != "$directory"* ]] || continue
+    [[ $name =~ ^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$ && ${certs:+$(realpath -- "$certs")}/ != "$directory"* ]] || continue
     found=${found:-$(find "$directory" ! -type d ! -name '.*' -print -quit 2>&1 || true)}
     buckets+=,$name
   done
@@ -282,8 +311,9 @@ create_directories() {
   mkdir -p "${volumes[@]}" 2>/dev/null || true
   if [ $UID = 0 ]; then
     owner=$(stat -c %u:%g "${data%/node}" "${volumes[@]/%//$STORE}" "${volumes[0]}" 2>/dev/null | sed -n 1p) || true
-    # Root keeps a volume that is closed to others.
-    if [[ $owner == 0:* && ! -d $data && $(stat -c %A "${volumes[0]}" 2>/dev/null) == *[xt] ]] && id kintsugi >/dev/null 2>&1; then
+    # Root keeps a volume that is closed to others, unless one of them could have renamed it.
+    if [[ $owner == 0:* && ! -d $data ]] && id kintsugi >/dev/null 2>&1 \
+      && { [[ $(stat -c %A "${volumes[0]}" 2>/dev/null) == *[xt] ]] || ! is_controlled_by_root "${volumes[0]}"; }; then
       owner=$(id -u kintsugi):$(id -g kintsugi)
     fi
     [[ $owner == 0:* ]] || as_owner=(setpriv --reuid "${owner%:*}" --regid "${owner#*:}" --clear-groups --no-new-privs)
@@ -317,9 +347,8 @@ translate_tls() {
   fi
   if ! "${as_owner[@]}" test -r "$certs/public.crt" -a -r "$certs/private.key"; then
     for file in public.crt private.key; do
-      [ ! -L "$certs/$file" ] || ! "${as_owner[@]}" test -w "$certs" -o -O "$certs" \
-        || refuse "$certs/$file is a link that the node's user could have made; make its target readable for that user."
-      write_private_file "${data%/node}/$file" none <"$certs/$file"
+      read_file "$certs/$file"
+      write_private_file "${data%/node}/$file" none <<<"$value"
     done
     certs=${data%/node}
   fi

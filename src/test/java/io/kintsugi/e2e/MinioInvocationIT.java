@@ -3,6 +3,7 @@ package io.kintsugi.e2e;
 import static io.kintsugi.e2e.RunningMinio.ROOT;
 import static io.kintsugi.e2e.RunningMinio.secretOf;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -87,6 +88,90 @@ class MinioInvocationIT {
 
     assertThat(refusal("data1 data2", "A=")).contains("different stores");
     assertThat(work.resolve("data2/kintsugi_store/cluster.key")).hasContent("2".repeat(64));
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          ../closed/private.key x             | MINIO_ROOT_PASSWORD_FILE=own/x         | own
+          ../closed x                         | MINIO_ROOT_USER_FILE=own/x/private.key | own
+          ../closed/private.key x             | MINIO_CONFIG_ENV_FILE=own/x            | own
+          ../closed x                         | MINIO_CERTS_DIR=own/x                  | own
+          ../closed/{public.crt,private.key} . | MINIO_CERTS_DIR=own                   | own
+          ../closed x                         | A=                                     | own/x
+          """)
+  void rootFollowsNoLinkThatTheNodesUserCouldHaveMade(String link, String variable, String volume)
+      throws Exception {
+    prepareAsRoot("cd own && ln -s " + link);
+
+    assertThat(launch(variable, volume)).contains("through a link").doesNotContain("uid=");
+  }
+
+  @Test
+  void rootFollowsItsOwnLinksAndReadsFilesOfTheNodesUser() throws Exception {
+    prepareAsRoot("ln -s closed/private.key link; ln -s closed certs; echo ann > own/user");
+
+    assertThat(launch("MINIO_ROOT_PASSWORD_FILE=link MINIO_ROOT_USER_FILE=own/user", "-S certs own"))
+        .contains("uid=4242 login=ann:secret-of-root ");
+    assertThat(work.resolve("own/kintsugi_store/private.key")).hasContent("secret-of-root");
+  }
+
+  @Test
+  void renamedDirectoryOfRootDoesNotStartTheNodeAsRoot() throws Exception {
+    prepareAsRoot("mkdir -m 700 own/lost+found; mv own/lost+found own/kintsugi_store");
+
+    assertThat(launch("", "own")).contains("User 4242:4242 cannot write").doesNotContain("uid=");
+    assertThat(launch("", "closed")).contains("uid=0 ");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"data1 data2", "data2 data1"})
+  void returningVolumeDoesNotBringBackItsOutdatedDataDirectory(String volumes) throws Exception {
+    shell(
+        """
+        mkdir -p data{1,2}/kintsugi_store/node
+        touch -d yesterday data1/kintsugi_store/node/node.lock
+        touch data2/kintsugi_store/node/node.lock
+        """);
+
+    assertThat(launch("KINTSUGI_CLUSTER_KEY=supplied", volumes))
+        .contains("--data=" + work.toRealPath().resolve("data2/kintsugi_store/node"));
+  }
+
+  /// The directory `own` belongs to the node's user, who cannot enter `closed`.
+  private void prepareAsRoot(String script) throws Exception {
+    assumeTrue(shell("id -u").strip().equals("0"), "needs root");
+    shell(
+        """
+        chmod 755 . && install -d -m 770 -o 4242 -g 4242 own && mkdir -m 700 closed
+        echo secret-of-root | tee closed/public.crt > closed/private.key
+        """
+            + script);
+  }
+
+  /// Runs the script with a node that only prints how it was started, and a user `kintsugi`.
+  private String launch(String variables, String arguments) throws Exception {
+    var script =
+        """
+        mkdir -p bin && printf '#!/bin/bash\\necho "uid=$UID login=$KINTSUGI_ADMIN_LOGIN $*"' > bin/kintsugi
+        chmod 755 bin bin/kintsugi
+        id() { echo 4242; }
+        export %s %s
+        home=$PWD && . '%s'
+        run_minio_server %s
+        """
+            .formatted(
+                String.join(" ", CREDENTIALS),
+                variables,
+                Path.of("bin/minio.sh").toAbsolutePath(),
+                arguments);
+    return new CommandRunner(work).run("bash", "-euo", "pipefail", "-c", script).output();
+  }
+
+  private String shell(String script) throws Exception {
+    return new CommandRunner(work).runChecked("bash", "-ec", script);
   }
 
   private String refusal(String arguments, String variable) throws Exception {
