@@ -67,6 +67,8 @@ public final class CatalogFixture implements AutoCloseable {
   public final MessageBus bus;
   final Set<String> downOrigins = ConcurrentHashMap.newKeySet();
 
+  final Set<String> drainingOrigins = ConcurrentHashMap.newKeySet();
+
   /// Failure domains by origin id. By default each origin has its own.
   final Map<String, String> domains = new ConcurrentHashMap<>();
 
@@ -154,7 +156,7 @@ public final class CatalogFixture implements AutoCloseable {
         Instant.EPOCH,
         null,
         null,
-        List.of(),
+        drainingOrigins.contains(id) ? List.of(OriginState.DRAINING) : List.of(),
         null,
         null,
         null,

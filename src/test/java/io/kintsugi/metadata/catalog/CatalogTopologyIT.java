@@ -28,6 +28,7 @@ import io.kintsugi.contract.origin.OriginKind;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -63,6 +64,16 @@ class CatalogTopologyIT {
         .map(owner ->
             owner.originId() + "@" + owner.node() + (owner.validMillis() > 0 ? "" : " expired"))
         .toList();
+  }
+
+  @Test
+  void newBucketDoesNotCountOnOriginsThatAreDrained() {
+    IntStream.range(4, 16).forEach(i -> catalog.drainingOrigins.add("o" + i));
+
+    var request = new CatalogContract.CreateBucket("new", null, null, null);
+
+    assertThat(catalog.call(CatalogContract.CREATE_BUCKET, request).layout())
+        .isEqualTo(new ErasureLayout(2, 2));
   }
 
   @Test

@@ -103,10 +103,11 @@ public final class BucketRepository {
                 origins -> create(request, clusterLayout(origins), bucketClass, byReplication));
   }
 
-  /// Returns null if the origins are independent local origins of a single node.
+  /// Returns null if the origins are independent local origins of a single node, and none drains.
   private static @Nullable ErasureLayout clusterLayout(List<OriginState> origins) {
     return PoolTopology.of(origins).hasGroups()
             || origins.stream().anyMatch(OriginState::remote)
+            || origins.stream().anyMatch(origin -> origin.flags().contains(OriginState.DRAINING))
             || origins.stream().map(OriginState::domain).distinct().count() < origins.size()
         ? PoolTopology.defaultLayout(origins)
         : null;
