@@ -13,6 +13,7 @@ import io.kintsugi.contract.importer.CatalogImportContract.SaveBucketClaim;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.ImportContract.ImportStep;
 import io.kintsugi.contract.importer.ImportContract.PassReport;
+import io.kintsugi.contract.importer.ImportContract.SourceCredentials;
 import io.kintsugi.contract.importer.ImportContract.SourceTotals;
 import io.kintsugi.contract.origin.OriginCapacityContract;
 import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
@@ -38,6 +39,7 @@ final class ImportPass {
   private final SourceConnector connector;
   private final PassReport start;
   private Map<String, String> identities = Map.of();
+  private @Nullable SourceCredentials decrypted;
   private boolean ended;
 
   ImportPass(PassContext pass, SourceConnector connector) {
@@ -51,7 +53,7 @@ final class ImportPass {
     var source = pass.row().source();
     return listBuckets()
         .compose(names -> {
-          var credentials = connector.decrypt(pass.row());
+          var credentials = credentials();
           var minio = new MinioSource(pass, connector.openServer(source, credentials));
           pass.tally().setBucketsTotal(names.size());
           if (start.totals() == null) {
@@ -98,7 +100,7 @@ final class ImportPass {
 
   private Future<Map<String, String>> listIdentities() {
     return Future.succeededFuture(pass.row())
-        .compose(row -> connector.listIdentities(pass.env(), row.source(), connector.decrypt(row)));
+        .compose(row -> connector.listIdentities(pass.env(), row.source(), credentials()));
   }
 
   private Future<String> readIdentity(String name) {
@@ -131,7 +133,13 @@ final class ImportPass {
   }
 
   private SourceBucket open(String name) {
-    return connector.open(pass.env(), pass.row().source(), connector.decrypt(pass.row()), name);
+    return connector.open(pass.env(), pass.row().source(), credentials(), name);
+  }
+
+  /// Decrypts only once, because a pass can outlast the retirement of the key.
+  private SourceCredentials credentials() {
+    decrypted = decrypted == null ? connector.decrypt(pass.row()) : decrypted;
+    return decrypted;
   }
 
   /// Lists all buckets beside the first pass, so that it can tell its progress. The pass itself

@@ -20,6 +20,7 @@ import io.kintsugi.contract.importer.SiteFeedContract.AdmitPeer;
 import io.kintsugi.contract.importer.SiteFeedContract.Handover;
 import io.kintsugi.contract.importer.SiteFeedContract.PeerGrant;
 import io.kintsugi.contract.importer.SiteFeedContract.ReplicaReport;
+import io.kintsugi.contract.metadata.KeyRingContract;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
@@ -87,6 +88,8 @@ final class SiteSupervisor {
     bus.subscribe(
         CatalogJournalContract.FENCE_CHANGED,
         _ -> changes.submit(this::stopFollower).onComplete(_ -> reconcile()));
+    // A rotation encrypts the invitation again, and a retirement then removes its former key.
+    bus.subscribe(KeyRingContract.RING_ADOPTED, _ -> reconcile());
     term.onEnd(this::stopFollower);
     reconcile();
   }

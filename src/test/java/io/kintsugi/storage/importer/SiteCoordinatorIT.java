@@ -9,9 +9,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.common.verticle.ProcessKeyRings;
 import io.kintsugi.contract.access.SiteAccessContract;
 import io.kintsugi.contract.access.SiteAccessContract.SiteKey;
+import io.kintsugi.contract.importer.ImportContract;
+import io.kintsugi.contract.importer.ImportContract.GetImport;
+import io.kintsugi.contract.importer.ImportContract.ImportPace;
+import io.kintsugi.contract.importer.ImportContract.ImportSource;
+import io.kintsugi.contract.importer.ImportContract.ImportState;
 import io.kintsugi.contract.importer.ImportContract.SourceCredentials;
+import io.kintsugi.contract.importer.ImportContract.StartImport;
 import io.kintsugi.contract.importer.ReplicationContract;
 import io.kintsugi.contract.importer.ReplicationContract.ControlSite;
 import io.kintsugi.contract.importer.ReplicationContract.GetSite;
@@ -35,18 +42,26 @@ import io.kintsugi.contract.importer.SiteFeedContract.PollChanges;
 import io.kintsugi.contract.importer.SiteFeedContract.ReadSiteChanges;
 import io.kintsugi.contract.importer.SiteFeedContract.ReplicaReport;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteChanges;
+import io.kintsugi.contract.metadata.KeyRingContract;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.core.format.SealedKeyRing;
+import io.kintsugi.core.format.SecretCipher;
 import io.kintsugi.metadata.catalog.CatalogFixture;
+import io.kintsugi.testing.ScriptedS3Source;
 import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerRequest;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AutoClose;
@@ -62,6 +77,9 @@ class SiteCoordinatorIT {
   private static final PromoteSite PLANNED = new PromoteSite(HERE, false);
 
   @AutoClose private final CatalogFixture catalog = new CatalogFixture();
+  private final ClusterKey clusterKey = ClusterKey.parse("ab".repeat(32));
+  private final KeyRing keys = KeyRing.of(clusterKey);
+  private final SealedKeyRing firstRing = SealedKeyRing.create(clusterKey, new SecureRandom());
   private final List<String> handovers = new CopyOnWriteArrayList<>();
   private volatile SiteRole peerRole = SiteRole.PRIMARY;
   private volatile int handoverStatus = 200;
@@ -71,7 +89,7 @@ class SiteCoordinatorIT {
   private String deployment;
 
   @BeforeEach
-  void start(@TempDir Path directory) throws IOException {
+  void start(@TempDir Path directory) {
     catalog.bus.handle(
         SiteAccessContract.ISSUE_SITE_KEY,
         _ -> {
@@ -89,7 +107,9 @@ class SiteCoordinatorIT {
     peer =
         new SiteAddress(
             "http://127.0.0.1:" + server.listen(0, "127.0.0.1").await().actualPort(), null);
-    var keyFile = Files.writeString(directory.resolve("key"), "ab".repeat(32));
+    var keyFile = directory.resolve("key");
+    keys.offer(firstRing, false);
+    ProcessKeyRings.register(keyFile, keys);
     settings = new ImportVerticle.Settings(keyFile, "", null, null);
     deployment = deploy();
   }
@@ -151,6 +171,58 @@ class SiteCoordinatorIT {
   private Handover handoverNow(String invitation) {
     var end = catalog.call(READ_SITE_CHANGES, new ReadSiteChanges(null, List.of())).next();
     return new Handover("peer", invitation, end, PEER_CURSOR);
+  }
+
+  /// Takes the steps of a rotation and a retirement, once.
+  private synchronized void retireKey() {
+    if (!firstRing.equals(keys.sealed())) {
+      return;
+    }
+    var old = List.of(SecretCipher.prefix(keys.current()));
+    var both = keys.generations().with(ClusterKey.generate(new SecureRandom())).withNewestActive();
+    var rotated = firstRing.next(both, List.of(clusterKey));
+    keys.offer(rotated, false);
+    var secrets = catalog.call(KeyRingContract.LIST_SECRETS, new KeyRingContract.ListSecrets(old));
+    var secret = secrets.texts().getFirst();
+    catalog.call(
+        KeyRingContract.REPLACE_SECRETS,
+        new KeyRingContract.ReplaceSecrets(Map.of(secret, SecretCipher.rewrap(keys, secret))));
+    keys.offer(
+        rotated.next(both.trustingOnlyActive().withoutUntrusted(), List.of(clusterKey)), false);
+    catalog.bus.publish(KeyRingContract.RING_ADOPTED, new KeyRingContract.RingAdopted());
+  }
+
+  @Test
+  void replicaReportsItsStatusAfterTheKeyOfItsInvitationIsRetired() {
+    join(invitation("peer", peer));
+    // A join ends with another revocation, after which nothing reads the row again.
+    hasKey = true;
+    await().atMost(Duration.ofSeconds(30)).until(() -> !hasKey);
+
+    retireKey();
+
+    await().ignoreExceptions().until(() -> status().site().role() == SiteRole.REPLICA);
+  }
+
+  @Test
+  void passOfAnImportOutlastsTheKeyOfItsCredentials() throws IOException {
+    try (var source = new ScriptedS3Source()) {
+      source.bucket("first").onList = _ -> retireKey();
+      source.bucket("second");
+      var request =
+          new StartImport(
+              new ImportSource(source.url(), "us-east-1", true, null, List.of(), false, false),
+              new SourceCredentials(ScriptedS3Source.ACCESS_KEY, ScriptedS3Source.SECRET_KEY, null),
+              new ImportPace(0, 0),
+              /* dryRun= */ false);
+      var id = new GetImport(catalog.call(ImportContract.START_IMPORT, request).id());
+
+      await()
+          .untilAsserted(() ->
+              assertThat(catalog.call(ImportContract.GET_IMPORT, id))
+                  .matches(status -> status.state() == ImportState.IDLE));
+      assertThat(keys.sealed()).isNotEqualTo(firstRing);
+    }
   }
 
   @Test
