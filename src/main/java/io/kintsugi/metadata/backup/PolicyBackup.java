@@ -86,7 +86,8 @@ final class PolicyBackup {
           """
           + CURRENT
           + """
-          SELECT s.kind, s.bucket, coalesce(s.content, unset.content), coalesce(c.version, 0)
+          SELECT s.kind, s.bucket, coalesce(s.content, unset.content), coalesce(c.version, 0),
+                 s.bucket <> '' AND site_write_fence(s.bucket) <> 'OPEN'
             FROM page s LEFT JOIN current c USING (kind, bucket)
             LEFT JOIN (SELECT 'retention' AS kind, (?::jsonb - 'version')::text AS content) unset
                  USING (kind)
@@ -144,7 +145,7 @@ final class PolicyBackup {
     var first = new ArrayList<ChangedPolicy>();
     var last = new ArrayList<ChangedPolicy>();
     var global = loadRetention(connection, RETENTION);
-    for (var policy : findChanged(connection, dump)) {
+    for (var policy : findChanged(connection, dump, warnings)) {
       var json = policy.kind().equals(RETENTION) ? policy.content() : null;
       boolean isGlobal = policy.bucket().isEmpty();
       if (json == null || (!isGlobal && !new JsonObject(json).getJsonArray("rules").isEmpty())) {
@@ -201,17 +202,22 @@ final class PolicyBackup {
     }
   }
 
-  private static List<ChangedPolicy> findChanged(Connection connection, SchemaDump dump)
-      throws SQLException {
+  private static List<ChangedPolicy> findChanged(
+      Connection connection, SchemaDump dump, List<String> warnings) throws SQLException {
     try (var statement = connection.prepareStatement(CHANGED)) {
       statement.setString(1, dump.tables().getFirst().json());
       statement.setString(2, StoredPolicyCodec.encode(RetentionPolicy.DEFAULT));
       var changed = new ArrayList<ChangedPolicy>();
       try (var rows = statement.executeQuery()) {
         while (rows.next()) {
-          changed.add(
+          var policy =
               new ChangedPolicy(
-                  rows.getString(1), rows.getString(2), rows.getString(3), rows.getLong(4)));
+                  rows.getString(1), rows.getString(2), rows.getString(3), rows.getLong(4));
+          if (rows.getBoolean(5)) {
+            warnings.add(policy.name() + " is skipped, because only the primary site can set it.");
+          } else {
+            changed.add(policy);
+          }
         }
       }
       return changed;
