@@ -2,6 +2,7 @@ package io.kintsugi.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.storage.driver.FaultyTcpProxy.FaultMode;
 import io.vertx.core.json.JsonObject;
@@ -65,7 +66,10 @@ class SiteReplicationIT {
       assertThat(annOnB.get("books", "novel")).isEqualTo(LARGE);
       refuseWrongRoles();
       restoreOneBucket();
+      restoreBackupFromBeforeThePrimaryPublishedABucket();
+      assertThat(readAnonymously(b)).isEqualTo("403");
       switchAsPlanned(annOnB);
+      await().until(() -> readAnonymously(b), "200"::equals);
     }
     switchByForceAndRejoin();
     endReplication();
@@ -133,6 +137,29 @@ class SiteReplicationIT {
         .hasMessageContaining("404");
     assertThat(a.store().get("books", "novel")).isEqualTo(LARGE);
     b.assertCatchesUpWith(a);
+  }
+
+  private void restoreBackupFromBeforeThePrimaryPublishedABucket() throws Exception {
+    var backup = directory.resolve("b.backup");
+    b.runCommand("backup create " + backup);
+    var policy =
+        """
+        {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": "*",
+          "Action": "s3:GetObject", "Resource": "arn:aws:s3:::books/*"}]}
+        """;
+    a.s3().putBucketPolicy(r -> r.bucket("books").policy(policy));
+    b.assertCatchesUpWith(a);
+
+    var restored = b.runCommand("backup restore " + backup);
+
+    assertThat(restored.out() + restored.err()).contains("bucket-policy/books is skipped");
+    assertThat(b.s3().getBucketPolicy(r -> r.bucket("books")).policy()).contains("Allow");
+    assertThat(readAnonymously(a)).isEqualTo("200");
+  }
+
+  private static String readAnonymously(RunningSite site) throws Exception {
+    var url = site.node().s3Url() + "/books/novel";
+    return new CommandRunner(directory).runChecked("curl", "-kso/dev/null", "-w%{http_code}", url);
   }
 
   private void switchAsPlanned(NodeS3Client annOnB) throws Exception {

@@ -225,7 +225,7 @@ public final class FakeCatalogObjects {
     });
     texts.keySet().removeIf(kind -> digests.containsKey(kind) && !wanted.contains(kind));
     var acl = all.getOrDefault(BucketDocumentKind.ACL, Principal.ADMIN_USER);
-    return new StoredBucketDocuments(acl.split(";", 2)[0], texts, digests, null);
+    return new StoredBucketDocuments(acl.split(";", 2)[0], texts, digests, null, null);
   }
 
   private synchronized EmptyResponse setDocument(SetBucketDocument request) {

@@ -39,6 +39,7 @@ public final class BucketAccessRules {
   private final PublicAccessBlock block;
   private final boolean isTree;
   private final @Nullable Boolean namesPeers;
+  private final boolean isReplica;
 
   private BucketAccessRules(
       BucketAcl bucketAcl,
@@ -46,7 +47,9 @@ public final class BucketAccessRules {
       ObjectOwnership ownership,
       PublicAccessBlock block,
       boolean isTree,
-      @Nullable Boolean namesPeers) {
+      @Nullable Boolean namesPeers,
+      boolean isReplica) {
+    this.isReplica = isReplica;
     this.isTree = isTree;
     this.namesPeers = namesPeers;
     this.bucketAcl = bucketAcl;
@@ -67,32 +70,32 @@ public final class BucketAccessRules {
         requireNonNullElse(ownership, ObjectOwnership.OBJECT_WRITER),
         requireNonNullElse(block, PublicAccessBlock.NONE),
         false,
-        null);
+        null,
+        false);
   }
 
   /// Returns these rules for a tree, where a Deny also covers the aliases of a key.
   public BucketAccessRules forTree() {
-    return new BucketAccessRules(bucketAcl, policy, ownership, block, true, null);
+    return new BucketAccessRules(bucketAcl, policy, ownership, block, true, null, false);
   }
 
   /// If the rules came from another site, they allow nothing to this site's own users, who may have
-  /// the same names.
+  /// the same names. Until a promotion, they do not open the bucket to this site's network either.
   ///
   /// @param value false if only the ACLs of some objects came from there, and null if nothing did
-  public BucketAccessRules withNamesOfPeers(@Nullable Boolean value) {
-    return new BucketAccessRules(bucketAcl, policy, ownership, block, isTree, value);
+  public BucketAccessRules withNamesOfPeers(@Nullable Boolean value, boolean replica) {
+    return new BucketAccessRules(bucketAcl, policy, ownership, block, isTree, value, replica);
   }
 
   private boolean isUnknownToAuthor(Principal principal, Map<String, String> attributes) {
     return namesPeers != null
         && (namesPeers || ImportAttributes.hasAclOfPeer(attributes))
-        && !principal.isAnonymous()
-        && !principal.isReplicated();
+        && (principal.isAnonymous() ? isReplica : !principal.isReplicated());
   }
 
   public BucketAccessRules withoutPolicy() {
     return new BucketAccessRules(
-        bucketAcl, BucketPolicy.EMPTY, ownership, block, isTree, namesPeers);
+        bucketAcl, BucketPolicy.EMPTY, ownership, block, isTree, namesPeers, isReplica);
   }
 
   public String owner() {

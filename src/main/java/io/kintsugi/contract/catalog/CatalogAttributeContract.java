@@ -75,11 +75,13 @@ public final class CatalogAttributeContract {
   /// @param digests those of the lifecycle rules and of the documents over [#MAX_SHORT_BYTES]
   /// @param namesPeers true if the policy and the ACLs name the users of another site, false if
   ///   only the object ACLs that it wrote do, and otherwise null
+  /// @param replica true while the bucket follows another site
   public record StoredBucketDocuments(
       String owner,
       Map<BucketDocumentKind, String> documents,
       Map<BucketDocumentKind, DocumentDigest> digests,
-      @Nullable Boolean namesPeers) {
+      @Nullable Boolean namesPeers,
+      @Nullable Boolean replica) {
     public StoredBucketDocuments {
       documents = Map.copyOf(documents);
       digests = Map.copyOf(digests);

@@ -77,7 +77,7 @@ class BucketAccessRulesTest {
   @Test
   void rulesOfAnotherSiteAllowNothingToLocalUserOfTheSameName() {
     var forBob = PUBLIC_READ.replace("'Principal':'*'", "'Principal':{'AWS':'bob'}");
-    var rules = rules("ann;bob=WRITE", forBob).withNamesOfPeers(true);
+    var rules = rules("ann;bob=WRITE", forBob).withNamesOfPeers(true, false);
     for (var action : List.of(GET_OBJECT, PUT_OBJECT)) {
       assertThat(decide(rules, BOB, action)).isEqualTo(DENIED_BY_DEFAULT);
       assertThat(decide(rules, BOB.withReach(SiteReach.UNCONFINED), action).isAllowed()).isTrue();
@@ -86,8 +86,19 @@ class BucketAccessRulesTest {
   }
 
   @Test
+  void rulesOfAnotherSiteAdmitAnonymousCallersOnlyAfterThePromotion() {
+    var acl = Map.of("acl", AccessControlList.ALL_USERS + "=READ", "import:source", "site");
+    for (boolean replica : List.of(true, false)) {
+      var byPolicy = rules(PRIVATE, PUBLIC_READ).withNamesOfPeers(true, replica);
+      var byAcl = rules(PRIVATE, null).withNamesOfPeers(false, replica);
+      assertThat(decide(byPolicy, ANONYMOUS, GET_OBJECT).isAllowed()).isEqualTo(!replica);
+      assertThat(read(byAcl, ANONYMOUS, acl).isAllowed()).isEqualTo(!replica);
+    }
+  }
+
+  @Test
   void formerPrimaryHonorsOnlyTheObjectAclsThatItWrote() {
-    var rules = rules(PRIVATE, null).withNamesOfPeers(false);
+    var rules = rules(PRIVATE, null).withNamesOfPeers(false, false);
     assertThat(read(rules, BOB, Map.of("acl", "bob=READ")).isAllowed()).isTrue();
     var copied = Map.of("acl", "bob=READ", "import:source", "site");
     assertThat(read(rules, BOB, copied)).isEqualTo(DENIED_BY_DEFAULT);

@@ -277,7 +277,11 @@ abstract class CatalogConformance {
     assertThat(call(GET_BUCKET_DOCUMENTS, new GetBucketDocuments(name)))
         .isEqualTo(
             new StoredBucketDocuments(
-                "ann", acl, Map.of(kind, new DocumentDigest(Digests.sha256Hex(text), 300)), null));
+                "ann",
+                acl,
+                Map.of(kind, new DocumentDigest(Digests.sha256Hex(text), 300)),
+                null,
+                null));
     assertThat(call(GET_BUCKET_DOCUMENTS, new GetBucketDocuments(name, List.of(kind))).documents())
         .containsEntry(kind, text);
   }

@@ -166,6 +166,21 @@ class ReplicaBucketIT {
   }
 
   @Test
+  void formerPrimaryDistrustsItsRulesOnceThePeerLiftsTheirBlock() {
+    catalog.createBucket(NAME);
+    catalog.call(SET_BUCKET_DOCUMENT, new SetBucketDocument(NAME, POLICY, "own"));
+    var block = BucketDocumentKind.PUBLIC_ACCESS_BLOCK;
+    catalog.call(SET_BUCKET_DOCUMENT, new SetBucketDocument(NAME, block, "all"));
+    catalog.sql("SELECT count(*) FROM claim_site_buckets(true, '{}')");
+    become("replica");
+
+    catalog.call(APPLY_SITE_BUCKET, settings(NAME, 1, Map.of(POLICY, "own", block, "none")));
+
+    assertThat(catalog.call(GET_BUCKET_DOCUMENTS, new GetBucketDocuments(NAME)).namesPeers())
+        .isTrue();
+  }
+
+  @Test
   void onlyReplicationWritesToReplicaBucketUntilThePromotion() {
     become("replica");
     catalog.createBucket("own");

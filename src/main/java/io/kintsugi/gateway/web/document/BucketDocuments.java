@@ -42,7 +42,8 @@ public final class BucketDocuments {
     texts.keySet().removeAll(stored.digests().keySet());
     this.bucket = bucket;
     this.stored =
-        new StoredBucketDocuments(stored.owner(), texts, stored.digests(), stored.namesPeers());
+        new StoredBucketDocuments(
+            stored.owner(), texts, stored.digests(), stored.namesPeers(), stored.replica());
     this.cache = cache;
     this.failure = failure;
   }
@@ -52,7 +53,7 @@ public final class BucketDocuments {
   }
 
   private static BucketDocuments withoutBucket(@Nullable KintsugiException failure) {
-    var empty = new StoredBucketDocuments("", Map.of(), Map.of(), null);
+    var empty = new StoredBucketDocuments("", Map.of(), Map.of(), null, null);
     return new BucketDocuments("", empty, CompiledDocumentCache.SHARED, failure);
   }
 
@@ -117,7 +118,7 @@ public final class BucketDocuments {
                       : compiled(DocumentFormat.POLICY),
                   ObjectOwnership.fromWireName(text(BucketDocumentKind.OWNERSHIP)),
                   block == null ? null : PublicAccessBlock.decode(block))
-              .withNamesOfPeers(stored.namesPeers());
+              .withNamesOfPeers(stored.namesPeers(), Boolean.TRUE.equals(stored.replica()));
     }
     return accessRules;
   }

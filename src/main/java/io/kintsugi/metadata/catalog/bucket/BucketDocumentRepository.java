@@ -51,7 +51,8 @@ public final class BucketDocumentRepository {
   private static final String FIND =
       """
       SELECT n.name, found.*,
-             (SELECT names_peers FROM site_bucket s WHERE s.name = n.name) AS names_peers
+             (SELECT names_peers FROM site_bucket s WHERE s.name = n.name) AS names_peers,
+             (SELECT is_replica_bucket(s.name) FROM site_bucket s WHERE s.name = n.name) AS replica
         FROM unnest($1::text[]) n (name), LATERAL (
         WITH owner AS (
           SELECT true AS regular FROM bucket WHERE name = n.name
@@ -131,8 +132,9 @@ public final class BucketDocumentRepository {
         owner = Objects.requireNonNullElse(row.getString("owner_name"), owner);
       }
     }
+    var first = rows.getFirst();
     return new StoredBucketDocuments(
-        owner, texts, digests, rows.getFirst().getBoolean("names_peers"));
+        owner, texts, digests, first.getBoolean("names_peers"), first.getBoolean("replica"));
   }
 
   private Future<List<List<Row>>> findAll(List<String> names, List<BucketDocumentKind> kinds) {

@@ -114,6 +114,10 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
          AND NOT EXISTS (SELECT FROM bucket WHERE deleted_name = s.name)
       """;
 
+  /// Lifting a block, or enabling ACLs, puts rules into force that had no effect before.
+  private static final List<BucketDocumentKind> ACCESS_RULES =
+      List.of(POLICY, ACL, BucketDocumentKind.PUBLIC_ACCESS_BLOCK, BucketDocumentKind.OWNERSHIP);
+
   private static final String PENDING =
       "The primary's bucket has no versioning or no Object Lock, but versions here still need it.";
 
@@ -267,7 +271,7 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
                 wanted.quota().maxObjects(),
                 request.owner(),
                 present.identity() == 0 ? request.softDeleteSeconds() : 0,
-                changed.contains(POLICY) || changed.contains(ACL)))
+                changed.stream().anyMatch(ACCESS_RULES::contains)))
         .map(rows -> rows.iterator().next())
         .compose(row -> BucketRepository.logChange(tx, row, ChangeKind.BUCKET_UPDATED, Map.of()))
         .compose(_ -> sequencer.isEmpty() ? Future.succeededFuture() : sequencer.append(tx))

@@ -47,7 +47,7 @@ class BucketDocumentCacheTest {
 
   private static Future<StoredBucketDocuments> policy(String text) {
     return Future.succeededFuture(
-        new StoredBucketDocuments("ann", Map.of(POLICY, text), Map.of(), null));
+        new StoredBucketDocuments("ann", Map.of(POLICY, text), Map.of(), null, null));
   }
 
   private BucketDocuments get() {
