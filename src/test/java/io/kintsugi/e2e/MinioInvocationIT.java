@@ -113,7 +113,8 @@ class MinioInvocationIT {
   void rootFollowsItsOwnLinksAndReadsFilesOfTheNodesUser() throws Exception {
     prepareAsRoot("ln -s closed/private.key link; ln -s closed certs; echo ann > own/user");
 
-    assertThat(launch("MINIO_ROOT_PASSWORD_FILE=link MINIO_ROOT_USER_FILE=own/user", "-S certs own"))
+    assertThat(
+            launch("MINIO_ROOT_PASSWORD_FILE=link MINIO_ROOT_USER_FILE=own/user", "-S certs own"))
         .contains("uid=4242 login=ann:secret-of-root ");
     assertThat(work.resolve("own/kintsugi_store/private.key")).hasContent("secret-of-root");
   }

@@ -33,7 +33,8 @@ import org.jspecify.annotations.Nullable;
 public final class RetainedVersionPurger {
   private static final Duration TIME_PER_CALL = Duration.ofSeconds(2);
 
-  /// Until requests have paused for this long, their pages are left to them, so they count them all.
+  /// Until requests have paused for this long, their pages are left to them, so they count them
+  /// all.
   private static final Duration REQUEST_PAUSE = Duration.ofSeconds(10);
 
   /// Writes nothing unless something is retained.
