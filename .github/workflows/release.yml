@@ -39,6 +39,7 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
+          fetch-depth: 0 # The tests upgrade from the previous release, which is built here.
       - uses: ./.github/actions/setup
       - run: apt-get -q install -y --no-install-recommends dpkg-dev jq unzip zip
       - run: bin/release
@@ -49,6 +50,13 @@ jobs:
         with:
           name: built-${{ matrix.arch }}
           path: target/release
+          compression-level: 0
+          overwrite: true
+      - run: src/test/release/previous-package
+      - uses: actions/upload-artifact@v7
+        with:
+          name: previous-${{ matrix.arch }}
+          path: target/previous-release
           compression-level: 0
           overwrite: true
 
@@ -67,6 +75,10 @@ jobs:
         with:
           name: built-${{ matrix.arch }}
           path: target/release
+      - uses: actions/download-artifact@v8
+        with:
+          name: previous-${{ matrix.arch }}
+          path: target/previous-release
       - run: |
           sudo apt-get -q update
           sudo apt-get -q install -y buildah debian-archive-keyring debootstrap systemd-container

@@ -132,6 +132,56 @@ check_object() {
   s3 photos/object | cmp - "$scratch/object"
 }
 
+logged() {
+  grep -E "$1" < <(run journalctl --unit kintsugi --output cat)
+}
+
+hash_data() {
+  (cd "$scratch/$machine" && find var/lib/kintsugi mnt -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum)
+}
+
+# Stores a locked version below a newer one, and a user who may read them. Needs the function kintsugi.
+write_history() {
+  s3 locked --request PUT --header 'x-amz-bucket-object-lock-enabled: true'
+  locked_version=$(s3 locked/object --upload-file "$scratch/object" --write-out '%header{x-amz-version-id}' \
+    --header "Content-MD5: $(openssl md5 -binary "$scratch/object" | base64)" \
+    --header 'x-amz-object-lock-mode: COMPLIANCE' --header 'x-amz-object-lock-retain-until-date: 2099-01-01T00:00:00Z')
+  s3 locked/object --request PUT --data-binary newer
+  kintsugi users add ann >/dev/null
+  user_key=$(kintsugi keys add --json --user ann --grant locked=read)
+}
+
+check_history() {
+  grep -q AccessDenied < <(s3 "locked/object?versionId=$locked_version" --request DELETE 2>&1) \
+    || fail "a locked version can be deleted"
+  s3 "locked/object?versionId=$locked_version" | cmp - "$scratch/object"
+  local AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY
+  AWS_ACCESS_KEY_ID=$(jq -r .access_key <<<"$user_key")
+  AWS_SECRET_ACCESS_KEY=$(jq -r .secret_key <<<"$user_key")
+  [ "$(s3 locked/object)" = newer ] || fail "the user cannot read the newest version"
+}
+
+all_disks_upgraded() {
+  ! grep -q '^{"format":3,' "$scratch/$machine"/mnt/*/kintsugi-origin.json
+}
+
+# Goes back to /root/older.deb, which must refuse the store and its disks, and forward again.
+check_rollback_is_refused() {
+  await "the markers" all_disks_upgraded
+  run systemctl stop kintsugi
+  run install -o kintsugi -m 0400 "$1" /run/cluster.key
+  local data disks=("$scratch/$machine"/mnt/*)
+  data=$(hash_data)
+  run dpkg --force-confold --install /root/older.deb
+  run systemctl start kintsugi
+  await "the refusal" logged NEWER_FORMAT
+  grep 'newer store format' < <(run setpriv --reuid kintsugi --regid kintsugi --clear-groups kintsugi recover \
+    --data /tmp/recovered --key-file /run/cluster.key "${disks[@]#"$scratch/$machine"}" 2>&1) \
+    || fail "the older release does not refuse the disks"
+  [ "$(hash_data)" = "$data" ] || fail "the older release changed the store"
+  run dpkg --force-confold --install /root/new.deb
+}
+
 # Prints the variables with which a node accepts the credentials of this test.
 print_credentials() {
   printf '%s\n' "KINTSUGI_ADMIN_TOKEN=$KINTSUGI_TOKEN" "KINTSUGI_S3_ACCESS_KEY=$AWS_ACCESS_KEY_ID" \

@@ -36,12 +36,10 @@ BEGIN
     ELSE 'REPLICA' END;
 END $$;
 
--- Also locks out the builds that know no fence.
 CREATE FUNCTION await_site_writers() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
   IF NEW.role <> coalesce(OLD.role, 'none') THEN
     PERFORM pg_advisory_xact_lock(715518, 22);
-    PERFORM end_rollback();
   END IF;
   RETURN NULL;
 END $$;

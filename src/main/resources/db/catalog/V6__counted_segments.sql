@@ -20,7 +20,7 @@ BEGIN
   RETURN NULL;
 END $$;
 
--- A build of level 1 counts owners without maintaining their segments.
+-- Only the recount maintains the segments of the owners that it changes.
 CREATE TRIGGER forget_change AFTER UPDATE OF segments OR DELETE ON counted_owner
   FOR EACH ROW WHEN (current_setting('kintsugi.counts_segments', true) IS DISTINCT FROM 'on')
   EXECUTE FUNCTION forget_counted_segments();

@@ -197,21 +197,10 @@ BEGIN
   RETURN newest.tick_id;
 END $$;
 
--- A build of level 1 would destroy retained and shared data, and refuses a schema of level 3. Returns
--- whether such builds are locked out now. See RollbackGuard.
-CREATE FUNCTION end_rollback() RETURNS boolean LANGUAGE sql AS $$
-  UPDATE database_identity SET level = 3 WHERE level < 3
-     AND NOT EXISTS (SELECT FROM node WHERE node.level = 1 AND running);
-  SELECT level >= 3 FROM database_identity;
-$$;
-
 -- Derives what is not journaled, at the end of a rebuild. Sequence numbers may be used again.
 CREATE FUNCTION rebuild_retention_state() RETURNS void LANGUAGE sql AS $$
   DELETE FROM run_clock;
   DELETE FROM version_tombstone;
   INSERT INTO version_tombstone SELECT version_id FROM version
    WHERE (marker OR data_id IS NOT NULL) AND deleted_seq IS NOT NULL AND NOT retained;
-  UPDATE database_identity SET level = 3 WHERE level < 3
-     AND (EXISTS (SELECT FROM bucket WHERE soft_delete_seconds IS NOT NULL)
-          OR EXISTS (SELECT FROM version WHERE retained OR live_references IS NOT NULL));
 $$;

@@ -6,6 +6,7 @@ import io.kintsugi.common.config.StartupException;
 import io.kintsugi.common.config.TlsCertificate;
 import io.kintsugi.common.config.VerticleDeploymentConfig;
 import io.kintsugi.common.sql.DatabaseSetupException;
+import io.kintsugi.common.sql.FormatStamp;
 import io.kintsugi.common.sql.SchemaMigrator;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.AuditEntry;
@@ -121,9 +122,14 @@ public final class KintsugiNode {
   /// Like [#start], but runs only what a catalog rebuild needs. The catalog stays fenced, so no
   /// origin is initialized or written to.
   ///
-  /// @param dryRun fails instead of setting a damaged embedded database aside
+  /// @param dryRun fails instead of setting a damaged embedded database aside, or upgrading it
   public static KintsugiNode startOffline(
       NodeConfig config, Future<Void> cancelled, boolean dryRun) {
+    if (dryRun && FormatStamp.isOutdated(config.dataDir())) {
+      throw new StartupException(
+          "A dry run would upgrade the database of %s for good. Use the release that wrote it, or a new data directory and database."
+              .formatted(config.dataDir()));
+    }
     return dryRun
         ? runStartPhases(config, cancelled, /* offline= */ true, null)
         : startWithUsableDatabase(config, cancelled, /* offline= */ true);
@@ -222,6 +228,7 @@ public final class KintsugiNode {
   /// key, and is never shown a provisional certificate needlessly.
   private void runStepAfter(String name, ClusterKeyCheck key) {
     if (name.equals("catalog")) {
+      FormatStamp.upgrade(config.dataDir());
       key.generateIfMissing(deployer.isRunning(name) ? bus() : null);
       try {
         keyRing().open(factory.storeGuard()::findKeyRings);

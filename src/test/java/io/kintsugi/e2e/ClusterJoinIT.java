@@ -157,9 +157,9 @@ class ClusterJoinIT {
   void refusesNodeThatIsTwoReleasesAheadOrBehind() throws Exception {
     try {
       cluster.query("UPDATE node SET level = level + 2 RETURNING name");
-      assertRefused("old", "more than one release behind", cluster.flags("old"));
+      assertRefused("old", "too old to run beside", cluster.flags("old"));
       cluster.query("UPDATE node SET level = level - 4 RETURNING name");
-      assertRefused("new", "more than one release ahead", cluster.flags("new"));
+      assertRefused("new", "Stop all nodes, then start", cluster.flags("new"));
     } finally {
       cluster.query("UPDATE node SET level = " + CompatibilityLevel.CURRENT + " RETURNING name");
     }

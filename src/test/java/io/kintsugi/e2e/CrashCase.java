@@ -286,7 +286,7 @@ record CrashCase(Workload workload, CrashPoint point, int hit, boolean losesCata
     }
   }
 
-  /// Points that need a disk fault, a recovery, a key rotation or a tree.
+  /// Points that need a disk fault, a recovery, a key rotation, an upgrade or a tree.
   static EnumSet<CrashPoint> coveredByOtherTests() {
     return EnumSet.of(
         CrashPoint.PACK_FAILED,
@@ -305,6 +305,10 @@ record CrashCase(Workload workload, CrashPoint point, int hit, boolean losesCata
         CrashPoint.KEYS_SWAPPED,
         CrashPoint.KEYS_STORED,
         CrashPoint.KEYS_SPARE_WRITTEN,
+        CrashPoint.MARKER_WRITTEN,
+        CrashPoint.MARKER_REPLACED,
+        CrashPoint.UPGRADE_MIGRATING,
+        CrashPoint.UPGRADE_STAMPING,
         CrashPoint.SITE_FEED_STORED,
         CrashPoint.SITE_KEY_COPIED,
         CrashPoint.SITE_PROMOTING,

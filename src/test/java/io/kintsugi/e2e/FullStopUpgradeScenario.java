@@ -2,15 +2,20 @@ package io.kintsugi.e2e;
 
 import static io.kintsugi.e2e.NodeS3Client.randomBytes;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.contentOf;
 import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
+import io.kintsugi.common.sql.FormatStamp;
 import io.kintsugi.common.sql.TestPostgres;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.core.format.FormatMismatch;
+import io.kintsugi.core.format.OriginMarker;
 import io.kintsugi.gateway.rest.RestTestClient;
 import io.kintsugi.storage.driver.ExternalS3Server;
 import io.kintsugi.storage.driver.SambaServer;
 import io.kintsugi.storage.driver.SshServer;
+import io.kintsugi.testing.OlderStore;
 import io.kintsugi.tool.cli.CliResult;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
@@ -28,6 +33,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.awaitility.core.ThrowingRunnable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -45,12 +51,15 @@ import software.amazon.awssdk.services.s3.model.Tag;
 /// Fills a store with an earlier build, stops all of its nodes and opens it with this build plus a
 /// trial migration. `bin/torture full-stop` runs this class.
 ///
-/// The earlier build is killed with heals pending. Clients must see the same objects and settings
-/// after the upgrade, and again after the catalog has been rebuilt from the origins.
+/// The earlier build is killed with heals pending, and this one at each step of the upgrade, while a
+/// disk is absent. Clients must see the same objects and settings after the upgrade, and again after
+/// the catalog has been rebuilt from the origins. An import must keep following another store. If
+/// the earlier build has an older store format, it must refuse the result without changing it.
 @ExtendWith(NodeLogs.class)
 class FullStopUpgradeScenario {
-  private static final Duration TIMEOUT = Duration.ofSeconds(90);
+  private static final Duration TIMEOUT = Duration.ofMinutes(3);
   private static final List<String> BUCKETS = List.of("plain", "wide", "versions", "locked");
+  private static final String FOLLOWED = "followed";
   private static final String CUSTOMER_KEY = Base64.getEncoder().encodeToString(new byte[32]);
   private static final String CUSTOMER_KEY_MD5 = "cLyPS3KoaSFGi/joRB3OUQ==";
   private static final int PART_BYTES = 5 << 20;
@@ -92,6 +101,7 @@ class FullStopUpgradeScenario {
           "used");
 
   @TempDir Path root;
+  @TempDir Path sourceRoot;
   private final NodeBuild previous = NodeBuild.findPrevious();
   private final NodeBuild current = NodeBuild.withTrialMigration();
   private final List<AutoCloseable> servers = new ArrayList<>();
@@ -101,6 +111,11 @@ class FullStopUpgradeScenario {
   private SambaServer samba;
   private ExternalS3Server cloud;
   private HttpServer webhook;
+  private RunningNode source;
+  private int followedWrites;
+
+  /// Whether the earlier build has an older store format.
+  private boolean oneWay;
 
   @BeforeEach
   void startServers() throws Exception {
@@ -135,15 +150,20 @@ class FullStopUpgradeScenario {
     // Keeps out the template database, which has the current schema.
     directory("data/postgres");
     var flags = flags().toArray(String[]::new);
+    startSource(previous);
     try (var node = RunningNode.start(data, List.of(), previous.jvmOptions(), flags)) {
       var before = fill(node);
       var database = new NodeDatabase(data);
       NodeBuild.assertTrialMigration(false, database::query);
+      int pending = countPendingMigrations(database::query);
       node.killJvmAndPostgres();
       var nodes = List.of(node);
+      killAtEachStep(nodes, IntStream.rangeClosed(1, pending).boxed().toList(), before);
       upgrade(nodes, before);
       NodeBuild.assertTrialMigration(true, database::query);
+      upgradeSource(node);
       node.terminate();
+      assertPreviousBuildRefuses(nodes);
       Files.move(data.resolve("postgres"), root.resolve("lost-database"));
       restart(nodes);
       rebuild(nodes, before);
@@ -153,6 +173,7 @@ class FullStopUpgradeScenario {
   @Test
   void upgradesCluster() throws Exception {
     var database = TestPostgres.freshDatabase();
+    startSource(current);
     try (var cluster = new RunningCluster(root, database)) {
       cluster.withJvmOptions(previous.jvmOptions()).start(flags(), "n1", "n2", "n3");
       cluster.awaitOriginsUp(9);
@@ -160,13 +181,15 @@ class FullStopUpgradeScenario {
       cluster.node("n1").killJvm();
       cluster.node("n2").terminate();
       assertRefusedBesideOutdatedNode(cluster);
-      cluster.node("n3").terminate();
       var nodes = cluster.nodesExcept();
+      cluster.node("n3").terminate();
+      killAtEachStep(nodes, List.of(1, countPendingMigrations(cluster::query)), before);
       upgrade(nodes, before);
       NodeBuild.assertTrialMigration(true, cluster::query);
       for (var node : nodes) {
         node.terminate();
       }
+      assertPreviousBuildRefuses(nodes);
       try (var connection = database.connect();
           var sql = connection.createStatement()) {
         sql.execute("DROP SCHEMA public, access, alert CASCADE; CREATE SCHEMA public");
@@ -176,13 +199,198 @@ class FullStopUpgradeScenario {
     }
   }
 
-  /// The earlier build may be recent enough to run beside this one, so its level is lowered.
+  /// An earlier build of the same format may run beside this one, so its level is lowered.
   private void assertRefusedBesideOutdatedNode(RunningCluster cluster) throws Exception {
-    cluster.query("UPDATE node SET level = level - 2 WHERE name = 'n3' RETURNING name");
+    if (!oneWay) {
+      cluster.query("UPDATE node SET level = level - 2 WHERE name = 'n3' RETURNING name");
+    }
+    var node = cluster.node("n2");
+    var disks = findOrigins().stream().filter(disk -> disk.startsWith(node.data())).toList();
+    var files = fingerprint(disks);
+    int pending = countPendingMigrations(cluster::query);
 
-    assertThatThrownBy(() -> restart(List.of(cluster.node("n2"))))
-        .hasMessageContaining("stop all nodes to skip releases");
-    NodeBuild.assertTrialMigration(false, cluster::query);
+    assertStartIsRefused(node, current, "Stop all nodes, then start them");
+    assertThat(countPendingMigrations(cluster::query)).isEqualTo(pending);
+    assertThat(fingerprint(disks)).isNotEmpty().isEqualTo(files);
+    assertThat(FormatStamp.isOutdated(node.data())).isEqualTo(oneWay);
+  }
+
+  /// Includes the trial migration.
+  private static int countPendingMigrations(NodeBuild.Query database) throws Exception {
+    try (var scripts = Files.list(Path.of("src/main/resources/db/catalog"))) {
+      return (int) scripts.count()
+          + 1
+          - database.run("SELECT script FROM flyway_schema_history WHERE type = 'SQL'").size();
+    }
+  }
+
+  /// @param migrations after which of the catalog's pending migrations the nodes are killed
+  private void killAtEachStep(
+      List<RunningNode> nodes, List<Integer> migrations, StoreInventory before) throws Exception {
+    // Without the other verticles, whose schemas are migrated while the markers are replaced.
+    var reduced = new JsonObject(Files.readString(Path.of("verticles.json")));
+    var kept = List.of("catalog", "origin", "journal", "settings", "member");
+    reduced.getJsonObject("verticles").fieldNames().retainAll(kept);
+    current.installVerticles(root);
+    for (int migration : migrations) {
+      crash(nodes, CrashPoint.UPGRADE_MIGRATING, migration);
+    }
+    restart(nodes, previous);
+    assertUnchanged("the earlier build after a killed migration", nodes, before);
+    for (var node : nodes) {
+      node.terminate();
+    }
+    Files.move(root.resolve("vault"), root.resolve("absent"));
+    if (!oneWay) {
+      return;
+    }
+
+    current.installVerticles(root);
+    var disks = fingerprint(findOrigins());
+    crash(nodes, CrashPoint.UPGRADE_STAMPING, 1);
+    assertStartIsRefused(nodes.getFirst(), previous, "SCHEMA_TOO_NEW");
+    assertThat(fingerprint(findOrigins())).isEqualTo(disks);
+    current.installVerticles(root);
+    if (nodes.size() == 1) {
+      crash(nodes, CrashPoint.UPGRADE_STAMPING, 2);
+      assertStartIsRefused(nodes.getFirst(), previous, "NEWER_FORMAT");
+    }
+
+    file("verticles.json", reduced.encode());
+    crash(nodes, CrashPoint.MARKER_WRITTEN, 1);
+    crash(nodes, CrashPoint.MARKER_REPLACED, 1);
+    current.installVerticles(root);
+    // These are now the migrations of the schema `access`.
+    crash(nodes, CrashPoint.UPGRADE_MIGRATING, 1);
+    crash(nodes, CrashPoint.UPGRADE_MIGRATING, 3);
+  }
+
+  /// Starts this build, and kills all nodes and their databases once one has reached the point.
+  private void crash(List<RunningNode> nodes, CrashPoint point, int occurrence) throws Exception {
+    var spec = point.externalName() + ":" + occurrence;
+    var options = new ArrayList<>(current.jvmOptions());
+    options.add("-D" + CrashPoint.PROPERTY + "=" + spec);
+    nodes.forEach(node -> node.beginRestartWithJvmOptions(options));
+    await(spec).atMost(TIMEOUT).until(() -> !nodes.stream().allMatch(RunningNode::isAlive));
+    assertThat(nodes)
+        .filteredOn(node -> !node.isAlive())
+        .allSatisfy(node -> assertThat(node.exitCode()).as(node.logTail()).isEqualTo(137));
+    for (var node : nodes) {
+      node.killJvm();
+      if (Files.exists(node.data().resolve("postgres/data/postmaster.pid"))) {
+        node.killPostgres();
+      }
+    }
+    System.out.println("killed at " + spec);
+  }
+
+  private void returnAbsentDisk(RunningNode node) throws Exception {
+    var absent = root.resolve("absent");
+    retry(() ->
+        assertThat(findOrigins())
+            .filteredOn(disk -> !hasCurrentFormat(disk))
+            .isEqualTo(oneWay ? List.of(absent) : List.of()));
+    try (var store = new NodeS3Client(node.s3Url())) {
+      retry(() ->
+          assertThat(store.get("wide", "size/3000000"))
+              .isEqualTo(randomBytes(3_000_001, 3_000_000)));
+    }
+    var vault = Files.move(absent, root.resolve("vault"));
+    retry(() -> assertThat(hasCurrentFormat(vault)).isTrue());
+  }
+
+  private static boolean hasCurrentFormat(Path disk) {
+    return contentOf(disk.resolve(OriginMarker.FILE_NAME).toFile())
+        .startsWith("{\"format\":" + FormatMismatch.CURRENT + ",");
+  }
+
+  private void assertPreviousBuildRefuses(List<RunningNode> nodes) throws Exception {
+    if (!oneWay) {
+      return;
+    }
+    var origins = findOrigins();
+    var directories = new ArrayList<>(origins);
+    nodes.forEach(node -> directories.add(node.data()));
+    var files = fingerprint(directories);
+    for (var node : nodes) {
+      assertStartIsRefused(node, previous, "NEWER_FORMAT");
+    }
+    var node = nodes.getFirst();
+    var disks = String.join(" ", origins.stream().map(Path::toString).toList());
+    var key = " --key-file " + node.data().resolve("cluster.key") + " ";
+    for (var command :
+        List.of(
+            "recover --data " + node.data() + key + disks,
+            "recover --accept-gap --data " + root.resolve("recovered") + key + disks,
+            "extract --to " + root.resolve("extracted") + key + disks,
+            "serve --data " + root.resolve("founded") + " " + disks)) {
+      var result = runPreviousCli(node, command);
+      assertThat(result.output()).as(command).contains("newer store format");
+      assertThat(result.exitCode()).as(command).isOne();
+    }
+    assertThat(fingerprint(directories)).isEqualTo(files);
+    System.out.printf("refused: %d files and directories unchanged%n", files.size());
+  }
+
+  private void assertStartIsRefused(RunningNode node, NodeBuild build, String reason)
+      throws Exception {
+    int earlierLines = node.outputLines().size();
+    build.installVerticles(root);
+    node.beginRestartWithJvmOptions(build.jvmOptions());
+    assertThat(node.awaitExit(TIMEOUT)).as(node.logTail()).isTrue();
+    assertThat(node.exitCode()).isOne();
+    retry(() ->
+        assertThat(node.outputLines().stream().skip(earlierLines))
+            .anyMatch(line -> line.contains(reason)));
+  }
+
+  /// Returns the roots of all shard origins, including those on the servers.
+  private List<Path> findOrigins() throws IOException {
+    try (var files = Files.walk(root)) {
+      return files.filter(path -> path.endsWith(OriginMarker.FILE_NAME)).map(Path::getParent).sorted().toList();
+    }
+  }
+
+  private static List<String> fingerprint(List<Path> directories) throws IOException {
+    var files = new ArrayList<String>();
+    for (var directory : directories) {
+      files.addAll(OlderStore.fingerprint(directory));
+    }
+    return files;
+  }
+
+  /// Starts the store of which the upgraded one keeps an off-site copy.
+  private void startSource(NodeBuild build) throws IOException {
+    var data = Files.createDirectories(sourceRoot.resolve("data/postgres")).getParent();
+    var flags =
+        "--origins 3 --http-port 0 --s3-port %d --verticles %s"
+            .formatted(RunningMinio.freePort(), build.installVerticles(sourceRoot));
+    source = RunningNode.start(data, List.of(), build.jvmOptions(), flags.split(" ", -1));
+    servers.add(source);
+    try (var store = new NodeS3Client(source.s3Url())) {
+      store.createBucket(FOLLOWED);
+    }
+  }
+
+  private void upgradeSource(RunningNode copy) throws Exception {
+    if (oneWay) {
+      assertThat(runPreviousCli(source, "backup restore " + root.resolve("new.backup")).output())
+          .contains("newer store format");
+    }
+    source.terminate();
+    current.installVerticles(sourceRoot);
+    source.restartWithJvmOptions(current.jvmOptions());
+    assertImportFollows(copy);
+  }
+
+  /// The size stays the same, and with it the usage in the inventory.
+  private void assertImportFollows(RunningNode node) {
+    var content = randomBytes(++followedWrites, 1_000);
+    try (var from = new NodeS3Client(source.s3Url());
+        var copy = new NodeS3Client(node.s3Url())) {
+      from.put(FOLLOWED, "latest", content);
+      retry(() -> assertThat(copy.get(FOLLOWED, "latest")).isEqualTo(content));
+    }
   }
 
   private List<String> flags() throws IOException {
@@ -209,6 +417,7 @@ class FullStopUpgradeScenario {
   }
 
   private StoreInventory fill(RunningNode node) throws Exception {
+    oneWay = Files.notExists(node.data().resolve("format-" + FormatMismatch.CURRENT));
     addOrigins(node);
     for (var command :
         List.of(
@@ -236,6 +445,14 @@ class FullStopUpgradeScenario {
       }
     }
     previousCli(node, "users remove bob");
+    previousCli(
+        node,
+        "import start %s --follow --every 10s --detach --access-key %s --secret-key-file %s"
+            .formatted(
+                source.s3Url(),
+                NodeS3Client.ACCESS_KEY,
+                file("source.secret", NodeS3Client.SECRET_KEY)));
+    assertImportFollows(node);
     try (var store = new NodeS3Client(node.s3Url());
         var rest = new RestTestClient(URI.create(node.httpUrl()).getPort())) {
       writeObjects(store);
@@ -278,6 +495,7 @@ class FullStopUpgradeScenario {
     }
     for (var definition :
         List.of(
+            "vault local encrypt_at_rest=true path=" + directory("vault"),
             "mounted nfs mount_point=none path=" + directory("mounted"),
             "box sftp host=127.0.0.1 port=%d user=%s path=%s key_file=%s known_hosts=%s"
                 .formatted(
@@ -475,10 +693,12 @@ class FullStopUpgradeScenario {
   }
 
   private void upgrade(List<RunningNode> nodes, StoreInventory before) throws Exception {
-    current.installVerticles(root);
     restart(nodes);
     var node = nodes.getFirst();
+    returnAbsentDisk(node);
     assertUnchanged("upgrade", nodes, before);
+    assertImportFollows(node);
+    cli(node, "backup create " + root.resolve("new.backup"));
     assertThat(cli(node, "system audit --json")).contains("bob");
     assertThat(cli(node, "alerts list")).contains("Manual");
 
@@ -495,6 +715,7 @@ class FullStopUpgradeScenario {
         assertThat(node.rest().get("/admin/catalog").path("state").asText()).isEqualTo("lost"));
     retry(() -> cli(node, "rebuild-catalog"));
     assertUnchanged("rebuild", nodes, before);
+    assertImportFollows(node);
     cli(node, "backup restore " + root.resolve("old.backup"));
     assertThat(cli(node, "alerts list")).contains("Manual");
     assertUnchanged("restore", List.of(node), before);
@@ -526,8 +747,13 @@ class FullStopUpgradeScenario {
     System.out.printf("%s: %d values unchanged%n", step, before.values().size());
   }
 
-  private void restart(List<RunningNode> nodes) {
-    nodes.forEach(node -> node.beginRestartWithJvmOptions(current.jvmOptions()));
+  private void restart(List<RunningNode> nodes) throws IOException {
+    restart(nodes, current);
+  }
+
+  private void restart(List<RunningNode> nodes, NodeBuild build) throws IOException {
+    build.installVerticles(root);
+    nodes.forEach(node -> node.beginRestartWithJvmOptions(build.jvmOptions()));
     nodes.forEach(RunningNode::awaitReady);
   }
 
@@ -547,10 +773,17 @@ class FullStopUpgradeScenario {
   }
 
   private String previousCli(RunningNode node, String command) throws Exception {
+    var result = runPreviousCli(node, command);
+    assertThat(result.exitCode()).as("%s: %s", command, result).isZero();
+    return result.output();
+  }
+
+  private CommandRunner.Result runPreviousCli(RunningNode node, String command) throws Exception {
     return new CommandRunner(root)
+        .withTimeout(TIMEOUT)
         .withEnv("KINTSUGI_NO_BUILD", "1")
         .withEnv("KINTSUGI_URL", node.httpUrl())
-        .runChecked((previous.home().resolve("bin/kintsugi") + " " + command).split(" ", -1));
+        .run((previous.home().resolve("bin/kintsugi") + " " + command).split(" ", -1));
   }
 
   private static String cli(RunningNode node, String command) {

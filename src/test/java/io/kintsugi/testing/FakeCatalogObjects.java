@@ -161,9 +161,6 @@ public final class FakeCatalogObjects {
 
   public volatile Runnable beforeShare = () -> {};
 
-  /// False as in a cluster that still has a node of the previous release.
-  public volatile boolean sharesData = true;
-
   private final InMemoryCatalog catalog;
   private final Map<String, CommitResult> committed = new HashMap<>();
 
@@ -572,9 +569,6 @@ public final class FakeCatalogObjects {
   /// Supports one client's copy per request.
   private synchronized ShareResults share(ShareVersions request) {
     beforeShare.run();
-    if (!sharesData) {
-      return new ShareResults(List.of(new ShareResult(ShareOutcome.UNSUPPORTED, null)));
-    }
     var version = request.versions().getFirst();
     var copy = Objects.requireNonNull(version.copy());
     var result =

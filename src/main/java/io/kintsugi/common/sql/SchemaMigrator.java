@@ -1,6 +1,7 @@
 package io.kintsugi.common.sql;
 
 import io.kintsugi.common.sql.DatabaseSetupException.Code;
+import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.format.FormatMismatch;
 import java.sql.Connection;
 import java.sql.DriverManager;
@@ -186,7 +187,7 @@ public final class SchemaMigrator {
     return new DatabaseSetupException(
         Code.MIGRATION_FAILED,
         "Cannot migrate the schema of " + address + ": " + failure.getMessage(),
-        "A failed migration is rolled back, so the previous release can still use the database.",
+        "The migrations of this schema were rolled back. Remove the cause and start again.",
         failure);
   }
 
@@ -203,14 +204,18 @@ public final class SchemaMigrator {
     return String.valueOf(failure.getSQLState()).matches("(08|28|3D|533|57P).*");
   }
 
-  private static final class LockWaitLimit extends BaseCallback {
+  private static final class MigrationCallback extends BaseCallback {
     @Override
     public boolean supports(Event event, Context context) {
-      return event == Event.BEFORE_EACH_MIGRATE;
+      return event == Event.BEFORE_EACH_MIGRATE || event == Event.AFTER_EACH_MIGRATE;
     }
 
     @Override
     public void handle(Event event, Context context) {
+      if (event == Event.AFTER_EACH_MIGRATE) {
+        CrashPoint.UPGRADE_MIGRATING.hit();
+        return;
+      }
       try (var statement = context.getConnection().createStatement()) {
         statement.execute(LIMIT_LOCK_WAIT);
       } catch (SQLException failure) {
@@ -225,9 +230,11 @@ public final class SchemaMigrator {
         .locations(location)
         .failOnMissingLocations(true)
         .validateMigrationNaming(true)
+        // One transaction, so that a failure leaves the schema of the previous release.
+        .group(true)
         // The compatibility level decides whether a newer schema may be used.
         .ignoreMigrationPatterns("*:future")
-        .callbacks(new LockWaitLimit())
+        .callbacks(new MigrationCallback())
         .connectRetries(CONNECT_RETRIES)
         .connectRetriesInterval(CONNECT_DELAY_SECONDS)
         // Wait indefinitely, since the session of a killed node may still hold the lock.

@@ -44,9 +44,7 @@ public final class CatalogRetainedContract {
   public enum ShareOutcome {
     COMMITTED,
     KEY_CHANGED,
-    SOURCE_GONE,
-    /// A node of the previous release is running.
-    UNSUPPORTED
+    SOURCE_GONE
   }
 
   /// The result for one key. `committed` is the new version, unless that is a delete marker.

@@ -179,6 +179,14 @@ public enum CrashPoint {
   KEYS_STORED,
   /// An origin has the next version of the key ring in its spare file, but not in its marker.
   KEYS_SPARE_WRITTEN,
+  /// The next version of an origin's marker is written, but has not replaced the present one.
+  MARKER_WRITTEN,
+  /// An origin's marker is replaced; its directory is not flushed.
+  MARKER_REPLACED,
+  /// A migration has run; the transaction of its schema's migrations is not committed.
+  UPGRADE_MIGRATING,
+  /// The catalog is migrated; the data directory, or `postgres` in it, lacks the new stamp.
+  UPGRADE_STAMPING,
   /// A replica has caught up and stored its handover request, but not sent it.
   SITE_PROMOTING,
   /// A demoted site has become a replica; the response to the handover is not sent.

@@ -6,14 +6,17 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.Optional;
 
-/// Explains why stored data in another format than [#CURRENT] is refused.
+/// Explains why stored data in a format that this build cannot read is refused.
 ///
-/// One number describes a store as a whole. It is in the marker and the journal of each origin, in
-/// the data directory and in backups, and can be read without the cluster key.
+/// One number describes a store as a whole. It is in the marker of each origin, in the data
+/// directory and in backups, and can be read without the cluster key.
 ///
 /// @param found the format of the refused data
 public record FormatMismatch(int found) {
-  public static final int CURRENT = 3;
+  public static final int CURRENT = 4;
+
+  /// The format of 1.0.0-rc.2. A node upgrades it in place, so that this release refuses the store.
+  public static final int OLDEST_READABLE = 3;
 
   /// The format of the builds up to 1.0.0-rc.1, which did not state it everywhere.
   public static final FormatMismatch OLDER = new FormatMismatch(1);
@@ -21,7 +24,11 @@ public record FormatMismatch(int found) {
   private static final int MAX_MEMBERSHIP_BYTES = 256 * 1024;
 
   public FormatMismatch {
-    FormatStrings.require(found != CURRENT, "The current format is not a mismatch");
+    FormatStrings.require(!isReadable(found), "A readable format is not a mismatch");
+  }
+
+  public static boolean isReadable(long format) {
+    return format >= OLDEST_READABLE && format <= CURRENT;
   }
 
   /// Recognizes a local origin of a development build even if it has lost its marker. Blocks.
@@ -44,8 +51,8 @@ public record FormatMismatch(int found) {
 
   /// Completes a sentence that begins with the refused data.
   public String problem() {
-    return "has the %s store format %d, and this build reads only format %d"
-        .formatted(isOlder() ? "older" : "newer", found, CURRENT);
+    return "has the %s store format %d, and this build reads only formats %d to %d"
+        .formatted(isOlder() ? "older" : "newer", found, OLDEST_READABLE, CURRENT);
   }
 
   public String remedy() {

@@ -31,6 +31,10 @@ public record JournalRecord(
   public static final int MAX_BODY_BYTES = 32 * 1024 * 1024;
 
   private static final long MAGIC = 0x4b54_5347_4a52_4e4cL; // KTSGJRNL
+
+  /// The store format in which the layout of a record last changed.
+  private static final int FORMAT = 3;
+
   private static final int FORMAT_OFFSET = 8;
   private static final int KIND_OFFSET = 10;
   private static final int COMPRESSED_OFFSET = 11;
@@ -97,7 +101,7 @@ public record JournalRecord(
     var stored = compressed == null ? text : compressed;
     var bytes = new byte[recordBytes(stored.length)];
     var out = ByteBuffer.wrap(bytes).putLong(MAGIC);
-    out.put((byte) FormatMismatch.CURRENT).position(KIND_OFFSET);
+    out.put((byte) FORMAT).position(KIND_OFFSET);
     out.put((byte) kind.code).put((byte) (compressed == null ? 0 : 1)).position(INSTANCE_ID_OFFSET);
     out.putLong(instanceId).putLong(firstSeq).putLong(lastSeq);
     out.putInt(entries).putInt(stored.length).putInt(key.keyId());
@@ -207,7 +211,7 @@ public record JournalRecord(
     if (format == 0 && file[FORMAT_OFFSET + 1] != 0) {
       return Optional.of(FormatMismatch.OLDER);
     }
-    return format < FormatMismatch.CURRENT
+    return format < FORMAT
             && decodeUnauthenticated(file, 0, file.length) instanceof Decoded.Unknown
         ? Optional.of(new FormatMismatch(format))
         : Optional.empty();
@@ -252,7 +256,7 @@ public record JournalRecord(
       ByteBuffer header,
       @Nullable KeyRing keys,
       int maxBytes) {
-    if (header.get(FORMAT_OFFSET) != FormatMismatch.CURRENT) {
+    if (header.get(FORMAT_OFFSET) != FORMAT) {
       return new Decoded.Unknown("format " + header.get(FORMAT_OFFSET));
     }
     if (keys == null) {

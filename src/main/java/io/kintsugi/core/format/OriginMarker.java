@@ -18,13 +18,16 @@ import org.jspecify.annotations.Nullable;
 /// @param encrypted whether the origin's other files are encrypted; fixed for an incarnation
 /// @param keyRing includes the generation that signs the marker. The marker is replaced when the
 ///   ring changes
+/// @param format the store format. It is raised before the origin gets a journal record that an
+///   earlier release would misread
 public record OriginMarker(
     String clusterId,
     String originId,
     String incarnation,
     Instant created,
     boolean encrypted,
-    @Nullable SealedKeyRing keyRing) {
+    @Nullable SealedKeyRing keyRing,
+    int format) {
   public static final String FILE_NAME = "kintsugi-origin.json";
   public static final int MAX_BYTES = 8192;
 
@@ -61,6 +64,17 @@ public record OriginMarker(
     created = created.truncatedTo(ChronoUnit.MILLIS);
   }
 
+  /// Creates a marker of the current format.
+  public OriginMarker(
+      String clusterId,
+      String originId,
+      String incarnation,
+      Instant created,
+      boolean encrypted,
+      @Nullable SealedKeyRing keyRing) {
+    this(clusterId, originId, incarnation, created, encrypted, keyRing, FormatMismatch.CURRENT);
+  }
+
   public byte[] encode(ClusterKey key) {
     var mac = key.mac(Purpose.MARKER, toJsonWriter(key.keyId()).finish());
     return toJsonWriter(key.keyId()).putString("mac", HexFormat.of().formatHex(mac)).finish();
@@ -80,7 +94,7 @@ public record OriginMarker(
       byte[] source, String localClusterId, @Nullable KeyRing keys) {
     var field = FORMAT_FIELD.matcher(new String(source, StandardCharsets.ISO_8859_1));
     int format = field.lookingAt() ? Integer.parseInt(field.group(1)) : FormatMismatch.CURRENT;
-    if (format != FormatMismatch.CURRENT) {
+    if (!FormatMismatch.isReadable(format)) {
       return new Decoded.OtherFormat(new FormatMismatch(format));
     }
     if (source.length > MAX_BYTES) {
@@ -106,7 +120,8 @@ public record OriginMarker(
   private static Decoded read(byte[] source, String localClusterId, @Nullable KeyRing keys)
       throws CanonicalJsonReader.MalformedJsonException {
     var json = new CanonicalJsonReader(source, 0, source.length);
-    if (json.readLong("format") != FormatMismatch.CURRENT) {
+    long format = json.readLong("format");
+    if (!FormatMismatch.isReadable(format)) {
       throw json.malformed("unsupported format version");
     }
     var marker =
@@ -116,7 +131,8 @@ public record OriginMarker(
             json.readString("incarnation"),
             SegmentManifest.parseInstant(json.readString("created")),
             json.readString("encryption").equals(CIPHER),
-            parseKeyRing(json.readString("keys")));
+            parseKeyRing(json.readString("keys")),
+            (int) format);
     int keyId = HexFormat.fromHexDigits(json.readString("key_id"));
     String mac = json.readString("mac");
     json.finish();
@@ -157,7 +173,7 @@ public record OriginMarker(
 
   private CanonicalJsonWriter toJsonWriter(int keyId) {
     return new CanonicalJsonWriter()
-        .putLong("format", FormatMismatch.CURRENT)
+        .putLong("format", format)
         .putString("cluster_id", clusterId)
         .putString("origin_id", originId)
         .putString("incarnation", incarnation)

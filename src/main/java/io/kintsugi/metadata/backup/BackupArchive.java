@@ -88,7 +88,7 @@ record BackupArchive(String clusterId, Instant createdAt, List<SchemaDump> schem
   static BackupArchive decode(String file, KeyRing keys) throws IOException {
     var prefix = PREFIX.matcher(file);
     int format = prefix.lookingAt() ? Integer.parseInt(prefix.group(1)) : FormatMismatch.CURRENT;
-    if (format != FormatMismatch.CURRENT) {
+    if (!FormatMismatch.isReadable(format)) {
       throw KintsugiException.conflict(
           "Cannot restore: " + new FormatMismatch(format).describe("the backup"));
     }

@@ -17,7 +17,6 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.metadata.catalog.bucket.BucketValidator;
 import io.kintsugi.metadata.catalog.cluster.LeaseRepository;
 import io.kintsugi.metadata.catalog.db.Database;
-import io.kintsugi.metadata.catalog.db.RollbackGuard;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
 import io.vertx.core.Future;
@@ -100,10 +99,7 @@ final class SiteRepository {
           if (saved.rowCount() == 0) {
             throw KintsugiException.unavailable("The role of this site has just changed.");
           }
-          return row.role() == SiteRole.NONE
-              ? Future.succeededFuture()
-              : RollbackGuard.endRollback(tx);
-        })
-        .compose(_ -> LeaseRepository.requireNoTakeover(tx, ImportContract.LEASE, request.epoch()));
+          return LeaseRepository.requireNoTakeover(tx, ImportContract.LEASE, request.epoch());
+        });
   }
 }

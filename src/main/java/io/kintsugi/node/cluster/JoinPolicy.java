@@ -61,11 +61,11 @@ final class JoinPolicy {
           .formatted(other.name(), other.location());
     }
     if (CompatibilityLevel.isTooOld(other.level(), node.level())) {
-      return "version %s is more than one release ahead of version %s of node %s. Upgrade all nodes to each minor release in between first, or stop all nodes to skip releases."
+      return "version %s cannot run beside version %s of node %s. The store was left unchanged. Stop all nodes, then start them with version %1$s."
           .formatted(node.version(), other.version(), other.name());
     }
     if (CompatibilityLevel.isTooOld(node.level(), other.level())) {
-      return "version %s is more than one release behind version %s of node %s. Install version %2$s on this node."
+      return "version %s is too old to run beside version %s of node %s. Install version %2$s on this node."
           .formatted(node.version(), other.version(), other.name());
     }
     return findTrustConflict(node, other);

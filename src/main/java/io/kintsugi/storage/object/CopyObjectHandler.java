@@ -7,7 +7,6 @@ import io.kintsugi.common.transfer.ContentSource;
 import io.kintsugi.common.transfer.WriteMemory;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ClientCopy;
-import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareOutcome;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
 import io.kintsugi.contract.model.bucket.BucketEventType;
@@ -146,13 +145,11 @@ final class CopyObjectHandler {
     var job =
         jobFactory.forObject(
             request.bucket(), request.key(), entry.info().sizeBytes(), info, encryption);
-    Supplier<Future<ObjectStored>> rewrite =
-        () -> job.compose(valid -> writeCopy(valid, entry, sourceKey, condition, request));
     var existing = sourceKey == null ? null : new EncryptionRequest(request.sourceCustomerKey());
     if (!isSameKey(request)
         || !Objects.equals(existing, encryption)
         || request.options().changesChecksum(entry.info())) {
-      return rewrite.get();
+      return job.compose(valid -> writeCopy(valid, entry, sourceKey, condition, request));
     }
     var id = new WriteId(env.random().nextLong(), env.random().nextLong());
     var changes = new ClientCopy(id.toString(), withDataHeaders(info, entry.info()), condition);
@@ -160,13 +157,12 @@ final class CopyObjectHandler {
     var share = new ShareVersions(entry.bucket(), List.of(version), false);
     return job.compose(_ -> writePipeline.share(share, () -> isActive(request.requestId())))
         .compose(shared -> {
-          var result = shared.results().getFirst();
-          var copy = result.committed();
+          var copy = shared.results().getFirst().committed();
           if (copy != null) {
             return Future.succeededFuture(
                 new ObjectStored(copy.versionId(), copy.info(), copy.publicId(), entry.publicId()));
           }
-          return result.outcome() == ShareOutcome.UNSUPPORTED ? rewrite.get() : sourceMismatch();
+          return sourceMismatch();
         });
   }
 

@@ -156,14 +156,14 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
     var id = liveConfig().id();
     var writes = new FencedWrites(bus, confirmOwnership);
     var flushGroups = new FlushGroups(origin);
-    Runnable updateKeys =
+    Runnable updateMarker =
         () -> {
-          if (origin.keyState().isOutdated()) {
+          if (origin.keyState().needsNewMarker()) {
             origin.check();
           }
         };
-    bus.subscribe(KeyRingContract.RING_ADOPTED, _ -> updateKeys.run());
-    bus.subscribe(CatalogJournalContract.FENCE_CHANGED, _ -> updateKeys.run());
+    bus.subscribe(KeyRingContract.RING_ADOPTED, _ -> updateMarker.run());
+    bus.subscribe(CatalogJournalContract.FENCE_CHANGED, _ -> updateMarker.run());
     writes.handle(
         WRITE_SHARD.at(id),
         request ->

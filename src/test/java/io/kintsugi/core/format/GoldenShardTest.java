@@ -47,7 +47,7 @@ final class GoldenShardTest {
   void markerMatchesGoldenFile() {
     var marker =
         new OriginMarker(
-            "cluster-1", "disk-1", "0123456789abcdef", ShardSamples.CREATED, false, null);
+            "cluster-1", "disk-1", "0123456789abcdef", ShardSamples.CREATED, false, null, 3);
     var golden = readGolden("marker");
     assertThat(OriginMarker.decode(golden, "cluster-1", ShardSamples.KEYS))
         .isEqualTo(new OriginMarker.Decoded.Authentic(marker));

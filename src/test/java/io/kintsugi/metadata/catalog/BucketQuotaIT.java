@@ -404,9 +404,7 @@ class BucketQuotaIT {
   void metadataIsRecountedAfterThePreviousReleaseHasRun() {
     assertThat(fits(commit("a", withTag(LARGE)))).isTrue();
     var expected = usage();
-    catalog.sql(
-        "INSERT INTO node (name, generation, location, version, started, last_seen, running, level)"
-            + " VALUES ('old', 1, '', '', now(), now(), false, 1)");
+    catalog.sql("INSERT INTO usage_recount DEFAULT VALUES");
     catalog.sql("UPDATE bucket_usage SET extra_entries = -5");
     try (var _ = CatalogFixture.onSameDatabase(catalog)) {
       Awaitility.await().until(() -> catalog.sql("SELECT count(*) FROM usage_recount") == 0);

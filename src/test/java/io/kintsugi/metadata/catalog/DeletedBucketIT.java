@@ -169,15 +169,9 @@ class DeletedBucketIT {
   }
 
   @Test
-  void creationIsRefusedBesideAnOldNodeAndAfterTooManyDeletions() {
+  void creationIsRefusedAfterTooManyDeletions() {
     var request = new CreateBucket("photos", null, null, null, Map.of(), "ann");
-    catalog.sql(
-        "INSERT INTO node (name, generation, location, version, started, last_seen, running, level)"
-            + " VALUES ('old', 1, 'there', '1.0.0-rc.2', now(), now(), true, 1)");
-    assertThat(catalog.expectFailure(CREATE_BUCKET, request)).hasMessageContaining("rc.2");
     assertThat(catalog.createBucket(".blocks").softDelete()).isNull();
-
-    catalog.sql("DELETE FROM node");
     catalog.sql(
         "INSERT INTO bucket (deleted_name, deleted_seq, k, m, class, strategy, owner)"
             + " SELECT 'old', -i, 1, 1, 'standard', '', 'ann' FROM generate_series(1, 1000) i");

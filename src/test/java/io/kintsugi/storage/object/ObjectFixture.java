@@ -366,6 +366,15 @@ public final class ObjectFixture extends VerticleBase {
 
   Future<ObjectStored> copyAsync(
       String from, String to, @Nullable WritePrecondition source, @Nullable ObjectInfo info) {
+    return copyAsync(from, to, source, info, CopyOptions.NONE);
+  }
+
+  Future<ObjectStored> copyAsync(
+      String from,
+      String to,
+      @Nullable WritePrecondition source,
+      @Nullable ObjectInfo info,
+      CopyOptions options) {
     var request =
         new CopyObject(
             BUCKET,
@@ -379,7 +388,7 @@ public final class ObjectFixture extends VerticleBase {
             to,
             Map.of(),
             List.of(),
-            CopyOptions.NONE,
+            options,
             null,
             null,
             null);

@@ -7,6 +7,8 @@ import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
 import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.contract.model.checksum.ChecksumAlgorithm;
+import io.kintsugi.contract.model.object.CopyOptions;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.model.shard.ErasureLayout;
@@ -205,7 +207,8 @@ class ObjectWriteFaultsTest extends ObjectTestBase {
   @Test
   @DisplayName("F6: a self-copy does not undo a concurrent overwrite")
   void selfCopyPreservesConcurrentOverwrite() throws Exception {
-    fixture.catalog.objects.sharesData = false;
+    // A new checksum makes the copy rewrite the data.
+    var options = new CopyOptions(Map.of(), ChecksumAlgorithm.CRC32);
     var fresh = ObjectFixture.randomBytes(2, 700);
     fixture.put("k", ObjectFixture.randomBytes(1, 500));
     fixture.put("fresh", fresh);
@@ -216,7 +219,7 @@ class ObjectWriteFaultsTest extends ObjectTestBase {
     var info = new ObjectInfo(0, "", "image/png", Map.of(), Map.of(), Instant.EPOCH);
     var copied =
         fixture.call(() -> {
-          var copying = fixture.copyAsync("k", "k", null, info);
+          var copying = fixture.copyAsync("k", "k", null, info, options);
           return fixture
               .pollUntil(
                   () -> fixture.origins.stream().anyMatch(o -> !o.batchSizes.isEmpty()), 1500)

@@ -28,12 +28,15 @@ import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.JournalRecord;
 import io.kintsugi.core.format.OriginMarker;
 import io.kintsugi.storage.driver.DriverError;
+import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.local.LocalDriver;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
@@ -83,6 +86,71 @@ class OriginJournalTest {
     assertThatThrownBy(task)
         .isInstanceOfSatisfying(
             KintsugiException.class, failure -> assertThat(failure.code()).isEqualTo(code));
+  }
+
+  /// Leaves the origin stopped, as 1.0.0-rc.2 would.
+  private Path writeMarkerOfFormat3() throws Exception {
+    fixture.stop(deployment);
+    var incarnation = fixture.incarnation(DISK);
+    var marker =
+        new OriginMarker(
+            OriginFixture.CLUSTER, DISK, incarnation, OriginFixture.CREATED, false, null, 3);
+    return Files.write(
+        fixture.root(DISK).resolve(OriginMarker.FILE_NAME), marker.encode(ShardFiles.KEY));
+  }
+
+  @Test
+  void markerOfThePreviousReleaseIsUpgradedBeforeTheFirstRecord() throws Exception {
+    var marker = writeMarkerOfFormat3();
+    fixture.catalogFenceReason = "checking";
+    fixture.start();
+    assertFails(FailureCode.UNAVAILABLE, () -> append(FIRST, 0, "one"));
+    assertThat(marker).content().startsWith("{\"format\":3,");
+
+    fixture.catalogFenceReason = null;
+    assertThat(append(FIRST, 0, "one")).isEqualTo(3);
+    assertThat(marker).content().startsWith("{\"format\":4,");
+  }
+
+  @Test
+  void markerOfThePreviousReleaseIsUpgradedOnAFullDisk() throws Exception {
+    var marker = writeMarkerOfFormat3();
+    Files.createDirectories(fixture.root(DISK).resolve(JournalFileName.DIRECTORY));
+    var ballast = Files.writeString(fixture.root(DISK).resolve(JournalFileName.BALLAST_PATH), "x");
+    fixture.start(root ->
+        new ForwardingDriver(new LocalDriver(root)) {
+          @Override
+          public ReplaceHandle createReplacing(String name, long sizeBytes) throws DriverException {
+            if (Files.exists(ballast)) {
+              throw new DriverException(new DriverError.NoSpace(name));
+            }
+            return super.createReplacing(name, sizeBytes);
+          }
+        });
+    assertThat(marker).content().startsWith("{\"format\":4,");
+  }
+
+  @Test
+  void readOnlyOriginOfThePreviousReleaseIsUpgradedOnceItIsWritable() throws Exception {
+    append(FIRST, 0, "one");
+    var marker = writeMarkerOfFormat3();
+    var readOnly = new AtomicBoolean(true);
+    fixture.start(root ->
+        new ForwardingDriver(new LocalDriver(root)) {
+          @Override
+          public ReplaceHandle createReplacing(String name, long sizeBytes) throws DriverException {
+            if (readOnly.get()) {
+              throw new DriverException(new DriverError.ReadOnly(name));
+            }
+            return super.createReplacing(name, sizeBytes);
+          }
+        });
+    assertThat(fixture.request(LIST_JOURNAL.at(DISK), new ListJournal()).files()).hasSize(1);
+    assertFails(FailureCode.UNAVAILABLE, () -> append(SECOND, 0, "two"));
+
+    readOnly.set(false);
+    assertThat(append(SECOND, 0, "two")).isEqualTo(3);
+    assertThat(marker).content().startsWith("{\"format\":4,");
   }
 
   @Test

@@ -35,7 +35,6 @@ import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.AdvisoryLocks;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
-import io.kintsugi.metadata.catalog.db.RollbackGuard;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.object.MultipartUploadRepository;
@@ -137,8 +136,7 @@ public final class BucketRepository {
             .compose(row ->
                 row.getValue("soft_delete_seconds") == null
                     ? Future.succeededFuture(row)
-                    : DeletedBuckets.requireRoom(tx, request)
-                        .compose(_ -> RollbackGuard.endRollback(tx).map(row)))
+                    : DeletedBuckets.requireRoom(tx, request).map(row))
             .compose(row ->
                 BucketDocumentRepository.awaitNameReleased(tx, request.name())
                     .compose(_ ->
@@ -311,10 +309,6 @@ public final class BucketRepository {
                 QuotaChange.NO_LIMIT,
                 softDelete == null ? bucket.softDeleteSeconds() : softDelete.seconds());
           })
-          .compose(rows ->
-              softDelete != null && softDelete.seconds() > 0
-                  ? RollbackGuard.endRollback(tx).map(rows)
-                  : Future.succeededFuture(rows))
           .compose(rows ->
               logChange(tx, requireRow(rows, request.name()), ChangeKind.BUCKET_UPDATED, Map.of()))
           .map(BucketRepository::toBucket);

@@ -23,7 +23,6 @@ import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer.NewVersion;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
-import io.kintsugi.metadata.catalog.db.RollbackGuard;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
@@ -85,7 +84,6 @@ public final class ShareTransaction {
             .map(SqlIds::uuid)
             .toArray(UUID[]::new);
     var existing = ObjectRowMapper.lockExistingBucket(tx, request.bucket());
-    var supported = RollbackGuard.tryEndRollback(tx);
     var heads = ObjectRowMapper.lockHeads(tx, keys.stream());
     var noncurrentNulls = ObjectRowMapper.findNoncurrentNulls(tx, keys.stream());
     var locked = Database.run(tx, "SELECT lock_data_owners($1::uuid[])", ids);
@@ -94,7 +92,7 @@ public final class ShareTransaction {
     var copies = versions.stream().flatMap(v -> Stream.ofNullable(v.copy()));
     Object copyIds = copies.map(copy -> SqlIds.uuid(copy.versionId())).toArray(UUID[]::new);
     var repeated = Database.run(tx, ObjectRowMapper.FIND_VERSIONS, copyIds);
-    return Future.all(List.of(existing, supported, heads, noncurrentNulls, locked, found, repeated))
+    return Future.all(existing, heads, noncurrentNulls, locked, found, repeated)
         .compose(_ -> {
           var bucket = withEffectiveMode(existing.result());
           if (!request.restore() || bucket.fence() != SiteWriteFence.PAUSED) {
@@ -108,8 +106,7 @@ public final class ShareTransaction {
           plan.setVersions(heads.result(), noncurrentNulls.result());
           var results = new ArrayList<LongFunction<ShareResult>>();
           for (var version : versions) {
-            results.add(
-                supported.result() ? add(plan, bucket, version) : only(ShareOutcome.UNSUPPORTED));
+            results.add(add(plan, bucket, version));
           }
           return write(tx, bucket, plan)
               .map(seq -> new ShareResults(results.stream().map(r -> r.apply(seq)).toList()));

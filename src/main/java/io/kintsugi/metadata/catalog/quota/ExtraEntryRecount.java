@@ -12,7 +12,7 @@ import java.time.Duration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Corrects `bucket_usage.extra_entries` once the last node that does not maintain it has stopped.
+/// Corrects `bucket_usage.extra_entries` after an upgrade from a release that did not maintain it.
 ///
 /// One statement reads both the rows and the counters, and their difference is added afterwards.
 /// Writers therefore do not wait for the scan.
@@ -21,12 +21,7 @@ public final class ExtraEntryRecount {
   private static final Duration RETRY_DELAY = Duration.ofSeconds(30);
 
   private static final String CLAIM =
-      """
-      SELECT FROM usage_recount
-       WHERE NOT EXISTS (SELECT FROM rebuild) AND NOT EXISTS (
-         SELECT FROM node WHERE level = 1 AND running AND last_seen > now() - interval '1 minute')
-         FOR UPDATE SKIP LOCKED
-      """;
+      "SELECT FROM usage_recount WHERE NOT EXISTS (SELECT FROM rebuild) FOR UPDATE SKIP LOCKED";
 
   private static final String FIND_DIFFERENCES =
       """

@@ -27,7 +27,6 @@ import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.metadata.catalog.bucket.DeletedBuckets;
 import io.kintsugi.metadata.catalog.db.AdvisoryLocks;
 import io.kintsugi.metadata.catalog.db.Database;
-import io.kintsugi.metadata.catalog.db.RollbackGuard;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
@@ -158,14 +157,10 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
     return Database.run(tx, OBSTACLES, name, versionId, bucket.getInteger("bucket_id"), keys)
         .compose(rows -> {
           requireStartable(request, bucket, rows.iterator().next());
-          return scope.dryRun()
+          return scope.dryRun() || deletedSeq == null
               ? Future.succeededFuture()
-              : RollbackGuard.endRollback(tx).mapEmpty();
+              : DeletedBuckets.revive(tx, deletedSeq, name).mapEmpty();
         })
-        .compose(_ ->
-            scope.dryRun() || deletedSeq == null
-                ? Future.succeededFuture()
-                : DeletedBuckets.revive(tx, deletedSeq, name).mapEmpty())
         .compose(_ -> RetentionPolicyRepository.loadEffectiveRules(env, tx, name))
         .compose(rules ->
             Database.run(

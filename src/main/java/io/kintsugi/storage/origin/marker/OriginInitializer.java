@@ -188,11 +188,11 @@ public final class OriginInitializer {
                 : attempt.toOwnership(MarkerState.NEW, "initialization is incomplete", probe));
   }
 
-  /// Gives an owned origin the current key ring, unless the catalog is fenced. Never fails; the
-  /// next probe tries again.
-  public Future<Ownership> updateKeys(Ownership ownership) {
+  /// Gives an owned origin the current key ring and store format, unless the catalog is fenced.
+  /// Never fails; the next probe tries again.
+  public Future<Ownership> updateMarker(Ownership ownership) {
     var row = ownership.row();
-    if (row == null || ownership.failureReason() != null || !keyState.isOutdated()) {
+    if (row == null || ownership.failureReason() != null || !keyState.needsNewMarker()) {
       return Future.succeededFuture(ownership);
     }
     return env.bus()
@@ -205,7 +205,7 @@ public final class OriginInitializer {
                         () -> keyState.update(cluster.clusterId(), row))
                     .compose(_ -> recheck(ownership)))
         .otherwise(cause -> {
-          LOG.debug("Failed to update the key ring origin={}", liveConfig.id(), cause);
+          LOG.debug("Failed to update the marker origin={}", liveConfig.id(), cause);
           return ownership;
         })
         .map(result -> result.isOwned() ? result : ownership);

@@ -3,6 +3,8 @@ package io.kintsugi.storage.origin.marker;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.format.FileCipher;
+import io.kintsugi.core.format.FormatMismatch;
+import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.OriginMarker;
 import io.kintsugi.core.format.SealedKeyRing;
@@ -13,6 +15,7 @@ import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.io.IoTask;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// What a shard origin's marker says about keys: whether the origin is encrypted, and which version
@@ -111,6 +114,23 @@ public final class OriginKeyState {
     return held != null && marker.keyRing() != null && held.isNewerThan(marker.keyRing());
   }
 
+  /// Returns whether an earlier release would still accept the origin.
+  public boolean hasOlderFormat() {
+    var last = seen;
+    return last != null && last.marker.format() < FormatMismatch.CURRENT;
+  }
+
+  public boolean needsNewMarker() {
+    var last = seen;
+    return last != null && needsReplacement(last.marker);
+  }
+
+  private boolean needsReplacement(OriginMarker marker) {
+    return isOutdated(marker)
+        || (marker.format() < FormatMismatch.CURRENT
+            && Objects.equals(marker.keyRing(), keys.sealed()));
+  }
+
   /// Encodes a marker with the node's ring. The result is deterministic.
   byte[] encode(String clusterId, OriginRow row, boolean encrypted) {
     // The ring and the signing key must be of the same version.
@@ -127,14 +147,33 @@ public final class OriginKeyState {
     if (!(OriginMarker.decode(stored, clusterId, keys)
             instanceof OriginMarker.Decoded.Authentic(var marker))
         || !marker.incarnation().equals(row.incarnation())
-        || !isOutdated(marker)) {
+        || !needsReplacement(marker)) {
       return;
     }
     var bytes = encode(clusterId, row, marker.encrypted());
-    writeSpare();
-    CrashPoint.KEYS_SPARE_WRITTEN.hit();
+    if (isOutdated(marker)) {
+      writeSpare();
+      CrashPoint.KEYS_SPARE_WRITTEN.hit();
+    }
+    try {
+      replaceMarker(bytes);
+    } catch (DriverException e) {
+      if (!(e.error() instanceof DriverError.NoSpace)) {
+        throw e;
+      }
+      // The journal waits for the marker, and no space is freed without the journal.
+      backend.remove(JournalFileName.BALLAST_PATH);
+      backend.flushDirectory(JournalFileName.DIRECTORY);
+      replaceMarker(bytes);
+    }
+    CrashPoint.MARKER_REPLACED.hit();
+    backend.flushDirectory("");
+  }
+
+  private void replaceMarker(byte[] bytes) throws DriverException {
     try (var file = backend.createReplacing(OriginMarker.FILE_NAME, bytes.length)) {
       file.write(ByteBuffer.wrap(bytes));
+      CrashPoint.MARKER_WRITTEN.hit();
       file.publish();
     } catch (DriverException e) {
       // Some SFTP servers cannot rename one file over another.
@@ -143,7 +182,6 @@ public final class OriginKeyState {
       }
       backend.rewriteSmall(OriginMarker.FILE_NAME, bytes);
     }
-    backend.flushDirectory("");
   }
 
   /// Stores the ring a second time, so that `extract` can do without the marker. Blocks.

@@ -115,9 +115,25 @@ public final class JournalFileStore {
     this.origin = origin;
   }
 
+  /// An earlier release would misread the record, so the marker must lock it out first.
+  public Future<JournalAppended> append(AppendJournal request) {
+    if (!origin.keyState().hasOlderFormat()) {
+      return appendRecord(request);
+    }
+    origin.requireAppendable(request.incarnation());
+    return origin
+        .check()
+        .compose(_ -> {
+          if (origin.keyState().hasOlderFormat()) {
+            throw origin.unavailable("has not been upgraded: its marker could not be replaced");
+          }
+          return appendRecord(request);
+        });
+  }
+
   /// The file is taken out of the map during the append, which excludes concurrent appends. It is
   /// put back only on success.
-  public Future<JournalAppended> append(AppendJournal request) {
+  private Future<JournalAppended> appendRecord(AppendJournal request) {
     var name = parseName(request.name());
     origin.requireAppendable(request.incarnation());
     var existing = takeOpenFile(name.fileName());

@@ -245,6 +245,7 @@ public final class ShardOrigin extends AbstractOrigin {
     long startNanos = env.nanos();
     return initializer
         .initialize()
+        .compose(initializer::updateMarker)
         .map(result -> {
           applyProbe(result, env.nanos() - startNanos);
           logLimitations();
@@ -269,12 +270,12 @@ public final class ShardOrigin extends AbstractOrigin {
         .otherwise(cause -> ownership.withFailure(KintsugiException.from(cause).text()))
         .compose(result -> {
           long nanos = env.nanos() - startNanos;
-          boolean outdated = keyState.isOutdated();
+          boolean outdated = keyState.needsNewMarker();
           return initializer
-              .updateKeys(result)
+              .updateMarker(result)
               .map(updated -> {
                 applyProbe(updated, nanos);
-                if (outdated && !keyState.isOutdated()) {
+                if (outdated && !keyState.needsNewMarker()) {
                   // The lock was on the file that has been replaced.
                   updateMarkerLock(true);
                 }
