@@ -18,6 +18,7 @@ import io.kintsugi.storage.driver.SshServer;
 import io.kintsugi.testing.OlderStore;
 import io.kintsugi.tool.cli.CliResult;
 import io.vertx.core.json.JsonObject;
+import java.io.File;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -34,6 +35,7 @@ import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.awaitility.core.ThrowingRunnable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -237,8 +239,13 @@ class FullStopUpgradeScenario {
     }
     restart(nodes, previous);
     assertUnchanged("the earlier build after a killed migration", nodes, before);
-    for (var node : nodes) {
+    var paused = oneWay && nodes.size() > 1 ? nodes.getLast() : null;
+    var stopped = nodes.stream().filter(node -> !node.equals(paused)).toList();
+    for (var node : stopped) {
       node.terminate();
+    }
+    if (paused != null) {
+      paused.freeze();
     }
     Files.move(root.resolve("vault"), root.resolve("absent"));
     if (!oneWay) {
@@ -246,8 +253,13 @@ class FullStopUpgradeScenario {
     }
 
     current.installVerticles(root);
+    crash(stopped, CrashPoint.UPGRADE_STAMPING, 1);
+    if (paused != null) {
+      paused.thaw();
+      assertThat(paused.awaitExit(TIMEOUT)).as("the paused node exits").isTrue();
+      assertThat(paused.logTail()).contains("Node lost its registration");
+    }
     var disks = fingerprint(findOrigins());
-    crash(nodes, CrashPoint.UPGRADE_STAMPING, 1);
     assertStartIsRefused(nodes.getFirst(), previous, "SCHEMA_TOO_NEW");
     assertThat(fingerprint(findOrigins())).isEqualTo(disks);
     current.installVerticles(root);
@@ -345,10 +357,17 @@ class FullStopUpgradeScenario {
   }
 
   /// Returns the roots of all shard origins, including those on the servers.
-  private List<Path> findOrigins() throws IOException {
-    try (var files = Files.walk(root)) {
-      return files.filter(path -> path.endsWith(OriginMarker.FILE_NAME)).map(Path::getParent).sorted().toList();
-    }
+  private List<Path> findOrigins() {
+    return findOrigins(root.toFile()).sorted().toList();
+  }
+
+  /// Unlike a walk, this tolerates the files that running nodes delete.
+  private static Stream<Path> findOrigins(File directory) {
+    return new File(directory, OriginMarker.FILE_NAME).exists()
+        ? Stream.of(directory.toPath())
+        : Stream.ofNullable(directory.listFiles(File::isDirectory))
+            .flatMap(Stream::of)
+            .flatMap(child -> findOrigins(child));
   }
 
   private static List<String> fingerprint(List<Path> directories) throws IOException {
