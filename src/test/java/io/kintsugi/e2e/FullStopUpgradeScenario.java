@@ -7,6 +7,8 @@ import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
 import io.kintsugi.common.sql.FormatStamp;
+import io.kintsugi.common.sql.PgConnectionConfig;
+import io.kintsugi.common.sql.SchemaMigrator;
 import io.kintsugi.common.sql.TestPostgres;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.format.FormatMismatch;
@@ -160,7 +162,9 @@ class FullStopUpgradeScenario {
       int pending = countPendingMigrations(database::query);
       node.killJvmAndPostgres();
       var nodes = List.of(node);
-      killAtEachStep(nodes, IntStream.rangeClosed(1, pending).boxed().toList(), before);
+      killDuringMigration(nodes, IntStream.rangeClosed(1, pending).boxed().toList(), before);
+      node.terminate();
+      killAfterMigration(nodes);
       upgrade(nodes, before);
       NodeBuild.assertTrialMigration(true, database::query);
       upgradeSource(node);
@@ -185,7 +189,14 @@ class FullStopUpgradeScenario {
       assertRefusedBesideOutdatedNode(cluster);
       var nodes = cluster.nodesExcept();
       cluster.node("n3").terminate();
-      killAtEachStep(nodes, List.of(1, countPendingMigrations(cluster::query)), before);
+      killDuringMigration(nodes, List.of(1, countPendingMigrations(cluster::query)), before);
+      cluster.node("n1").terminate();
+      cluster.node("n2").terminate();
+      if (oneWay) {
+        assertPausedNodeExits(cluster.node("n3"), database);
+      }
+      cluster.node("n3").terminate();
+      killAfterMigration(nodes);
       upgrade(nodes, before);
       NodeBuild.assertTrialMigration(true, cluster::query);
       for (var node : nodes) {
@@ -227,39 +238,38 @@ class FullStopUpgradeScenario {
   }
 
   /// @param migrations after which of the catalog's pending migrations the nodes are killed
-  private void killAtEachStep(
+  private void killDuringMigration(
       List<RunningNode> nodes, List<Integer> migrations, StoreInventory before) throws Exception {
-    // Without the other verticles, whose schemas are migrated while the markers are replaced.
-    var reduced = new JsonObject(Files.readString(Path.of("verticles.json")));
-    var kept = List.of("catalog", "origin", "journal", "settings", "member");
-    reduced.getJsonObject("verticles").fieldNames().retainAll(kept);
     current.installVerticles(root);
-    for (int migration : migrations) {
+    // The earlier build may need two starts after the rollback of an unlogged table; see PgCluster.
+    for (int migration : migrations.reversed()) {
       crash(nodes, CrashPoint.UPGRADE_MIGRATING, migration);
     }
     restart(nodes, previous);
     assertUnchanged("the earlier build after a killed migration", nodes, before);
-    var paused = oneWay && nodes.size() > 1 ? nodes.getLast() : null;
-    var stopped = nodes.stream().filter(node -> !node.equals(paused)).toList();
-    for (var node : stopped) {
-      node.terminate();
+  }
+
+  /// A node that was taken for stopped must not go on with the migrated database.
+  private void assertPausedNodeExits(RunningNode node, PgConnectionConfig database)
+      throws Exception {
+    node.freeze();
+    try {
+      SchemaMigrator.migrate(database);
+    } finally {
+      node.thaw();
     }
-    if (paused != null) {
-      paused.freeze();
-    }
+    assertThat(node.awaitExit(TIMEOUT)).as("the paused node exits").isTrue();
+    assertThat(node.outputLines()).anyMatch(line -> line.contains("Node lost its registration"));
+  }
+
+  private void killAfterMigration(List<RunningNode> nodes) throws Exception {
     Files.move(root.resolve("vault"), root.resolve("absent"));
     if (!oneWay) {
       return;
     }
-
-    current.installVerticles(root);
-    crash(stopped, CrashPoint.UPGRADE_STAMPING, 1);
-    if (paused != null) {
-      paused.thaw();
-      assertThat(paused.awaitExit(TIMEOUT)).as("the paused node exits").isTrue();
-      assertThat(paused.logTail()).contains("Node lost its registration");
-    }
     var disks = fingerprint(findOrigins());
+    current.installVerticles(root);
+    crash(nodes, CrashPoint.UPGRADE_STAMPING, 1);
     assertStartIsRefused(nodes.getFirst(), previous, "SCHEMA_TOO_NEW");
     assertThat(fingerprint(findOrigins())).isEqualTo(disks);
     current.installVerticles(root);
@@ -268,6 +278,10 @@ class FullStopUpgradeScenario {
       assertStartIsRefused(nodes.getFirst(), previous, "NEWER_FORMAT");
     }
 
+    // Without the other verticles, whose schemas are migrated while the markers are replaced.
+    var reduced = new JsonObject(Files.readString(Path.of("verticles.json")));
+    var kept = List.of("catalog", "origin", "journal", "settings", "member");
+    reduced.getJsonObject("verticles").fieldNames().retainAll(kept);
     file("verticles.json", reduced.encode());
     crash(nodes, CrashPoint.MARKER_WRITTEN, 1);
     crash(nodes, CrashPoint.MARKER_REPLACED, 1);
@@ -320,15 +334,15 @@ class FullStopUpgradeScenario {
     if (!oneWay) {
       return;
     }
-    var origins = findOrigins();
-    var directories = new ArrayList<>(origins);
+    var directories = new ArrayList<>(findOrigins());
     nodes.forEach(node -> directories.add(node.data()));
     var files = fingerprint(directories);
     for (var node : nodes) {
       assertStartIsRefused(node, previous, "NEWER_FORMAT");
     }
     var node = nodes.getFirst();
-    var disks = String.join(" ", origins.stream().map(Path::toString).toList());
+    var local = findOrigins(node.data().toFile()).map(Path::toString).toList();
+    var disks = String.join(" ", local) + " " + root.resolve("vault");
     var key = " --key-file " + node.data().resolve("cluster.key") + " ";
     for (var command :
         List.of(

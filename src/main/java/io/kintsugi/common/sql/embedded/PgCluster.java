@@ -126,6 +126,7 @@ final class PgCluster {
     int port = initialPort;
     int portAttempts = initialPortAttempts;
     boolean configurationReset = false;
+    boolean recoveryRepeated = false;
     var damage = new PgShutdownSeal(home).findDamage();
     if (damage != null) {
       throw damaged(damage);
@@ -161,6 +162,10 @@ final class PgCluster {
       } else if (PgLogDiagnosis.hasBadConfiguration(output) && !configurationReset) {
         resetConfiguration();
         configurationReset = true;
+      } else if (logTail.contains(" 58P02 FATAL:") && !recoveryRepeated) {
+        // The server was killed while it rolled back the creation of an unlogged table, as after a
+        // killed migration. The first recovery fails on a leftover file, and the second removes it.
+        recoveryRepeated = true;
       } else {
         throw startFailed(output);
       }

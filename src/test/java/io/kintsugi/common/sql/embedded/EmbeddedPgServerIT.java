@@ -150,10 +150,14 @@ class EmbeddedPgServerIT {
   }
 
   @Test
-  void startsAfterServerWasKilled() throws Exception {
+  void startsAfterServerWasKilledDuringAMigration() throws Exception {
     var first = start();
-    write(first, "kept");
-    kill(pid());
+    try (var migration = first.address().connect();
+        var statement = migration.createStatement()) {
+      statement.execute("BEGIN; CREATE UNLOGGED TABLE unfinished (id integer)");
+      write(first, "kept");
+      kill(pid());
+    }
     first.abandon();
 
     var second = start();
