@@ -167,12 +167,12 @@ class FullStopUpgradeScenario {
       killAfterMigration(nodes);
       upgrade(nodes, before);
       NodeBuild.assertTrialMigration(true, database::query);
-      upgradeSource(node);
       node.terminate();
       assertPreviousBuildRefuses(nodes);
       Files.move(data.resolve("postgres"), root.resolve("lost-database"));
       restart(nodes);
       rebuild(nodes, before);
+      upgradeSource(node);
     }
   }
 
@@ -748,13 +748,13 @@ class FullStopUpgradeScenario {
         assertThat(node.rest().get("/admin/catalog").path("state").asText()).isEqualTo("lost"));
     retry(() -> cli(node, "rebuild-catalog"));
     assertUnchanged("rebuild", nodes, before);
-    assertImportFollows(node);
     cli(node, "backup restore " + root.resolve("old.backup"));
     assertThat(cli(node, "alerts list")).contains("Manual");
     assertUnchanged("restore", List.of(node), before);
     assertThat(node.rest().deepScanIssues()).isEmpty();
 
     cli(node, "policy heal --set auto_heal_enabled=true");
+    assertImportFollows(node);
     try (var store = new NodeS3Client(node.s3Url())) {
       var after = new StoreInventory(Set.of());
       complete(store.client(), "plain");
