@@ -55,10 +55,11 @@ import software.amazon.awssdk.services.s3.model.Tag;
 /// Fills a store with an earlier build, stops all of its nodes and opens it with this build plus a
 /// trial migration. `bin/torture full-stop` runs this class.
 ///
-/// The earlier build is killed with heals pending, and this one at each step of the upgrade, while a
-/// disk is absent. Clients must see the same objects and settings after the upgrade, and again after
-/// the catalog has been rebuilt from the origins. An import must keep following another store. If
-/// the earlier build has an older store format, it must refuse the result without changing it.
+/// The earlier build is killed with heals pending, and this one at each step of the upgrade, while
+/// a disk is absent. Clients must see the same objects and settings after the upgrade, and again
+/// after the catalog has been rebuilt from the origins. An import must keep following another
+/// store. If the earlier build has an older store format, it must refuse the result without
+/// changing it.
 @ExtendWith(NodeLogs.class)
 class FullStopUpgradeScenario {
   private static final Duration TIMEOUT = Duration.ofMinutes(3);

@@ -15,8 +15,8 @@ import java.util.OptionalInt;
 /// The empty file `format-N`, which states the store format of a directory. All methods block.
 ///
 /// The number is in the name, so a crash cannot leave a partial stamp. The stamp is durable before
-/// a node writes anything else, so a directory that has a node's files but no stamp is older.
-/// An upgrade adds a stamp, and the highest one counts.
+/// a node writes anything else, so a directory that has a node's files but no stamp is older. An
+/// upgrade adds a stamp, and the highest one counts.
 public final class FormatStamp {
   private static final String PREFIX = "format-";
 

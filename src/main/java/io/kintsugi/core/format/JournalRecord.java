@@ -211,8 +211,7 @@ public record JournalRecord(
     if (format == 0 && file[FORMAT_OFFSET + 1] != 0) {
       return Optional.of(FormatMismatch.OLDER);
     }
-    return format < FORMAT
-            && decodeUnauthenticated(file, 0, file.length) instanceof Decoded.Unknown
+    return format < FORMAT && decodeUnauthenticated(file, 0, file.length) instanceof Decoded.Unknown
         ? Optional.of(new FormatMismatch(format))
         : Optional.empty();
   }
