@@ -116,7 +116,10 @@ class FullStopUpgradeScenario {
   private SambaServer samba;
   private ExternalS3Server cloud;
   private HttpServer webhook;
+
+  @SuppressWarnings("NullAway.Init") // Each test starts it with the build that it needs.
   private RunningNode source;
+
   private int followedWrites;
 
   /// Whether the earlier build has an older store format.
@@ -395,7 +398,8 @@ class FullStopUpgradeScenario {
 
   /// Starts the store of which the upgraded one keeps an off-site copy.
   private void startSource(NodeBuild build) throws IOException {
-    var data = Files.createDirectories(sourceRoot.resolve("data/postgres")).getParent();
+    var data = sourceRoot.resolve("data");
+    Files.createDirectories(data.resolve("postgres"));
     var flags =
         "--origins 3 --http-port 0 --s3-port %d --verticles %s"
             .formatted(RunningMinio.freePort(), build.installVerticles(sourceRoot));
