@@ -31,7 +31,7 @@ class JoinPolicyTest {
     "b, host-b:/data,              , 1.2.3, 5, must all be started with --cluster-address",
     "b, host-b:/data, 10.0.0.2:5701, 1.3.0, 6,",
     "b, host-b:/data, 10.0.0.2:5701, 1.1.0, 4,",
-    "b, host-b:/data, 10.0.0.2:5701, 1.4.0, 7, to each minor release in between first",
+    "b, host-b:/data, 10.0.0.2:5701, 1.4.0, 7, then start them with version 1.4.0",
     "b, host-b:/data, 10.0.0.2:5701, 1.0.0, 3, Install version 1.2.3 on this node"
   })
   void comparesWithRunningNode(
