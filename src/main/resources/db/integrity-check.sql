@@ -48,22 +48,29 @@ BEGIN
   RETURN found_zero;
 END $$;
 
--- Reads only the pages that have changed since the last vacuum. After its 24-byte header, a page of
--- the visibility map has two bits for each of 32,672 blocks.
+-- Reads only the pages that have changed since the last vacuum, and gives up after a second, because
+-- requests wait for it. After its 24-byte header, a page of the visibility map has two bits for each
+-- of 32,672 blocks.
 CREATE FUNCTION pg_temp.has_unvacuumed_zero_page(heap regclass) RETURNS bool LANGUAGE plpgsql AS $$
 DECLARE
   name text := heap::text;
   blocks bigint;
   map bytea;
+  deadline timestamptz := clock_timestamp() + '1 s';
 BEGIN
   -- Locks the table against truncation.
   EXECUTE format('SELECT FROM %s LIMIT 0', heap);
   blocks := pg_temp.page_count(heap);
+  -- A table grows by up to 64 pages of zeros at once. To prove them unused, its indexes must be read.
+  IF blocks > 4096 THEN
+    blocks := blocks - 64;
+  END IF;
   FOR map_block IN 0 .. blocks / 32672 LOOP
+    EXIT WHEN clock_timestamp() > deadline;
     map := CASE WHEN map_block < pg_relation_size(heap, 'vm') / 8192
                 THEN pg_temp.get_raw_page(name, 'vm', map_block) END;
     IF EXISTS (SELECT FROM generate_series(0, least(32672, blocks - map_block * 32672)::int - 1) n
-                WHERE CASE WHEN get_bit(map, 24 * 8 + 2 * n) = 1 THEN false
+                WHERE CASE WHEN get_bit(map, 24 * 8 + 2 * n) = 1 OR clock_timestamp() > deadline THEN false
                       ELSE get_byte(pg_temp.get_raw_page(name, map_block * 32672 + n), 19) = 0 END) THEN
       RETURN true;
     END IF;

@@ -145,10 +145,7 @@ final class MachineScenarios {
       case REPLACE_UNDER_NEW_NAME -> {
         var standby = cluster.synchronousStandby();
         observe("A standby's machine is lost for good", standby::switchOff, standby);
-        observeReturn(
-            "Another takes its place",
-            () -> underLightLoad(() -> replaceUnderNewName(standby)),
-            standby);
+        observeReturn("Another takes its place", () -> replaceUnderNewName(standby), standby);
       }
       case RETIRE_MACHINE ->
           observeReturn(
@@ -459,11 +456,12 @@ final class MachineScenarios {
     updateAllMachines();
   }
 
-  /// Four machines at full load saturate a small host. Writes then miss their last shards as fast
-  /// as those are healed, and a procedure that waits for full redundancy never gets there.
+  /// Four machines at full load saturate a host with fewer cores than that. Their nodes then miss
+  /// heartbeats, and a procedure that waits for full redundancy never gets there.
   private void underLightLoad(Action procedure) throws Exception {
-    clients.slowDown(LIGHT_LOAD_SLOWDOWN);
-    probe.slowDown(LIGHT_LOAD_SLOWDOWN);
+    int slowdown = Runtime.getRuntime().availableProcessors() < 4 ? LIGHT_LOAD_SLOWDOWN : 1;
+    clients.slowDown(slowdown);
+    probe.slowDown(slowdown);
     procedure.run();
     clients.slowDown(1);
     probe.slowDown(1);

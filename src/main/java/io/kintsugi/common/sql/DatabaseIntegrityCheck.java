@@ -23,8 +23,8 @@ public final class DatabaseIntegrityCheck {
   public enum Depth {
     /// Like [#PAGES], for only the tables that tell whether a bucket or a key exists.
     KEYS,
-    /// Like [#KEYS], but only if a page of keys that has changed since the last vacuum is all
-    /// zeros. Only for such a page do queries not take the index's word.
+    /// Like [#KEYS], but only if a brief search finds a page of zeros among those of keys that have
+    /// changed since the last vacuum. Only for such a page do queries not take the index's word.
     CHANGED_KEYS,
     /// Like [#PAGES], for the smallest tables, up to [DatabaseIntegrityCheck#STARTUP_BYTES] in all.
     STARTUP,

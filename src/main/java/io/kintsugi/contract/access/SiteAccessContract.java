@@ -10,9 +10,6 @@ import org.jspecify.annotations.Nullable;
 /// Bus API for the key of a replica site, and for the identities that two sites share. An empty
 /// list of buckets stands for all.
 public final class SiteAccessContract {
-  /// The largest [IdentitySet], as JSON.
-  public static final int MAX_IDENTITY_BYTES = 8 * 1024 * 1024;
-
   /// Issues the key of the [site user](Principal#isSite), and revokes the earlier one.
   public static final RpcMethod<IssueSiteKey, SiteKey> ISSUE_SITE_KEY =
       new RpcMethod<>("access.call.issue-site-key.v1", IssueSiteKey.class, SiteKey.class);

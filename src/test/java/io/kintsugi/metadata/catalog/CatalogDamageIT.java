@@ -21,6 +21,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.common.sql.DatabaseIntegrityCheck;
+import io.kintsugi.common.sql.DatabaseIntegrityCheck.Depth;
 import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
@@ -176,6 +177,35 @@ class CatalogDamageIT {
       assertDamaged(catalog.expectFailure(LIST_VERSIONS, VERSIONS));
       unfence(catalog);
       assertDamaged(catalog.expectFailure(FIND_OBJECT, FIND));
+    }
+  }
+
+  @Test
+  void unusedPagesAtTheEndOfManyKeysMakeNoListingWaitForTheirCheck() throws Exception {
+    try (var catalog = startIntact(new JsonObject());
+        var blocker = catalog.connect();
+        var statement = blocker.createStatement()) {
+      statement.execute(
+          """
+          ALTER TABLE object SET (fillfactor = 10, autovacuum_enabled = off);
+          INSERT INTO object SELECT bucket_id, n::text, version_id, 0, repeat('e', 800), now()
+            FROM object, generate_series(1, 4200) n
+          """);
+      statement.execute("VACUUM object");
+      var path =
+          statement.executeQuery(
+              "SELECT current_setting('data_directory') || '/' || pg_relation_filepath('object')");
+      path.next();
+      try (var table = new RandomAccessFile(path.getString(1), "rw")) {
+        table.setLength(table.length() + 63 * 8192);
+      }
+      catalog.adminSql(
+          "ALTER DATABASE %s SET lock_timeout = '1s'".formatted(catalog.address.database()));
+      blocker.setAutoCommit(false);
+      statement.execute("LOCK bucket");
+
+      assertThat(DatabaseIntegrityCheck.findDamage(catalog.address, Depth.CHANGED_KEYS, false))
+          .isNull();
     }
   }
 

@@ -147,8 +147,8 @@ public final class CatalogIntegrityMonitor {
         .compose(_ -> Future.failedFuture(cause));
   }
 
-  /// Completes once no unchecked page can hide a key from a listing. The first call after a start
-  /// reads the pages for which the index does not answer.
+  /// Fails if an unchecked page is found to hide keys from listings. The first call after a start
+  /// reads the pages for which the index does not answer, for a second at most.
   public Future<Void> awaitCompleteKeys() {
     if (!hasUncheckedPages) {
       return Future.succeededFuture();
