@@ -61,9 +61,9 @@ BEGIN
   -- Locks the table against truncation.
   EXECUTE format('SELECT FROM %s LIMIT 0', heap);
   blocks := pg_temp.page_count(heap);
-  -- A table grows by up to 64 pages of zeros at once. To prove them unused, its indexes must be read.
+  -- A table grows by up to 512 pages of zeros at once. Only its indexes can prove them unused.
   IF blocks > 4096 THEN
-    blocks := blocks - 64;
+    blocks := blocks - 512;
   END IF;
   FOR map_block IN 0 .. blocks / 32672 LOOP
     EXIT WHEN clock_timestamp() > deadline;

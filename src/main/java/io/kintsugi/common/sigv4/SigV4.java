@@ -4,6 +4,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.core.Pure;
+import java.time.DateTimeException;
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.HexFormat;
 import java.util.List;
@@ -26,7 +30,23 @@ public final class SigV4 {
 
   private static final Pattern SPACES = Pattern.compile(" {2,}");
 
+  private static final Pattern TIMESTAMP = Pattern.compile("[0-9]{8}T[0-9]{6}Z");
+
   private SigV4() {}
+
+  /// Parses [#TIMESTAMP_FORMAT], several times faster than the formatter does.
+  ///
+  /// @throws DateTimeException if the text is not a time in that format
+  public static Instant parseTimestamp(String text) {
+    if (!TIMESTAMP.matcher(text).matches()) {
+      throw new DateTimeException("Not a timestamp");
+    }
+    int date = Integer.parseInt(text, 0, 8, 10);
+    int time = Integer.parseInt(text, 9, 15, 10);
+    return LocalDate.of(date / 10_000, date / 100 % 100, date % 100)
+        .atTime(time / 10_000, time / 100 % 100, time % 100)
+        .toInstant(ZoneOffset.UTC);
+  }
 
   /// Builds the canonical request that a signature covers.
   ///

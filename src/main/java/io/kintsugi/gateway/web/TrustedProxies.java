@@ -51,8 +51,7 @@ public final class TrustedProxies {
     var host = peer == null ? null : peer.hostAddress();
     var address = host == null ? null : parseAddress(host);
     if (!isTrusted(address)) {
-      return new RequestClient(
-          address, tls || assumesTls, PROXY_HEADERS.stream().anyMatch(headers::contains));
+      return new RequestClient(address, tls || assumesTls, hasProxyHeader(headers));
     }
     var hops = entriesOf(headers, FORWARDED_FOR);
     for (int i = hops.size() - 1; i >= 0 && isTrusted(address); i--) {
@@ -64,8 +63,19 @@ public final class TrustedProxies {
     return new RequestClient(address, secure, true);
   }
 
+  private static boolean hasProxyHeader(MultiMap headers) {
+    for (var name : PROXY_HEADERS) {
+      if (headers.contains(name)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
   private boolean isTrusted(@Nullable InetAddress address) {
-    return address != null && ranges.stream().anyMatch(range -> range.contains(address));
+    return address != null
+        && !ranges.isEmpty()
+        && ranges.stream().anyMatch(range -> range.contains(address));
   }
 
   /// Several lines of a header form one list.

@@ -197,7 +197,7 @@ class CatalogDamageIT {
               "SELECT current_setting('data_directory') || '/' || pg_relation_filepath('object')");
       path.next();
       try (var table = new RandomAccessFile(path.getString(1), "rw")) {
-        table.setLength(table.length() + 63 * 8192);
+        table.setLength(table.length() + 512 * 8192);
       }
       catalog.adminSql(
           "ALTER DATABASE %s SET lock_timeout = '1s'".formatted(catalog.address.database()));

@@ -14,7 +14,6 @@ import io.kintsugi.gateway.s3.protocol.S3RequestHead;
 import java.time.DateTimeException;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.LocalDateTime;
 import java.time.ZoneOffset;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -360,7 +359,7 @@ public record SigV4Signature(
 
   private static Instant parseTimestamp(String timestamp, boolean presigned) {
     try {
-      return LocalDateTime.parse(timestamp, SigV4.TIMESTAMP_FORMAT).toInstant(ZoneOffset.UTC);
+      return SigV4.parseTimestamp(timestamp);
     } catch (DateTimeException e) {
       throw presigned
           ? malformed(true, "X-Amz-Date must look like 20260102T030405Z")

@@ -30,6 +30,12 @@ public final class RequestOptionNormalizer {
   private RequestOptionNormalizer() {}
 
   public static S3RequestHead normalize(S3RequestHead head) {
+    if (head.params().isEmpty()
+        && !head.headers().containsValue("")
+        && head.header(ObjectLockFormat.MODE_HEADER) == null
+        && head.header(ObjectLockFormat.LEGAL_HOLD_HEADER) == null) {
+      return head;
+    }
     boolean read = head.method().equals("GET") || head.method().equals("HEAD");
     var headers = new HashMap<>(head.headers());
     headers
