@@ -24,7 +24,7 @@ public final class DatabaseIntegrityCheck {
     /// Like [#PAGES], for only the tables that tell whether a bucket or a key exists.
     KEYS,
     /// Like [#KEYS], but only if a brief search finds a page of zeros among those of keys that have
-    /// changed since the last vacuum. Only for such a page do queries not take the index's word.
+    /// changed since the last vacuum. Index-only scans read no other pages of the table.
     CHANGED_KEYS,
     /// Like [#PAGES], for the smallest tables, up to [DatabaseIntegrityCheck#STARTUP_BYTES] in all.
     STARTUP,

@@ -148,7 +148,7 @@ public final class CatalogIntegrityMonitor {
   }
 
   /// Fails if an unchecked page is found to hide keys from listings. The first call after a start
-  /// reads the pages for which the index does not answer, for a second at most.
+  /// searches the pages that have changed since the last vacuum, for a second at most.
   public Future<Void> awaitCompleteKeys() {
     if (!hasUncheckedPages) {
       return Future.succeededFuture();
