@@ -105,6 +105,7 @@ class ArchitectureTest {
           "DataDirectoryLock.LOCKED_FILES",
           "FileSystemIdentity.LAST_SYMLINKS",
           "IdleBuffers.POOLS",
+          "KernelSelector.NEEDED",
           "KernelSelector.SELECTED",
           "KernelSelector.STARTED",
           "KernelSelector.active",

@@ -11,6 +11,8 @@ import io.kintsugi.common.sql.SchemaMigrator;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.AuditEntry;
 import io.kintsugi.contract.access.AccessContract.InitialCredentials;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.metadata.JournalContract;
 import io.kintsugi.contract.metadata.JournalContract.SyncJournal;
 import io.kintsugi.contract.node.MemberContract;
@@ -55,7 +57,8 @@ import org.slf4j.LoggerFactory;
 public final class KintsugiNode {
   private static final Logger LOG = LoggerFactory.getLogger(KintsugiNode.class);
   private static final Duration JOURNAL_FLUSH_TIMEOUT = Duration.ofSeconds(2);
-  private static final long KERNEL_SELECTION_DELAY_MILLIS = 1_000;
+  private static final long FIRST_REPORT_TIMEOUT_MILLIS = 3_000;
+  private static final Duration KERNEL_SELECTION_DELAY = Duration.ofSeconds(30);
 
   private static final List<String> CLUSTER_VERTICLES =
       List.of("catalog", "origin", "settings", "member");
@@ -262,6 +265,13 @@ public final class KintsugiNode {
   private void announceReady() {
     factory.storeGuard().watch(vertx, KintsugiNode::exit);
     membership.markReady(vertx);
+    if (!factory.offline()) {
+      // With thousands of buckets, the first `status` would otherwise not know their durability.
+      bus()
+          .request(CatalogContract.GET_DURABILITY, new GetDurability(), FIRST_REPORT_TIMEOUT_MILLIS)
+          .otherwiseEmpty()
+          .await();
+    }
     reporter.reportReady();
   }
 
@@ -275,8 +285,8 @@ public final class KintsugiNode {
       started.start();
     }
     if (!factory.offline()) {
-      // This occupies a core, which the first requests need. They use the scalar kernel.
-      vertx.setTimer(KERNEL_SELECTION_DELAY_MILLIS, _ -> KernelSelector.warmUp());
+      // This occupies a core for seconds, which the first requests and the checks of a start need.
+      KernelSelector.warmUpWithin(KERNEL_SELECTION_DELAY);
       IdleMemoryReleaser.start(vertx);
       var files = vertx.fileSystem();
       files

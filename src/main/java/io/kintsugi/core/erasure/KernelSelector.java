@@ -28,6 +28,7 @@ public final class KernelSelector {
   private static final Duration MAX_RETRY_DELAY = Duration.ofDays(1);
 
   private static final AtomicBoolean STARTED = new AtomicBoolean();
+  private static final CountDownLatch NEEDED = new CountDownLatch(1);
   private static final CountDownLatch SELECTED = new CountDownLatch(1);
   private static volatile CodingKernel active = ScalarKernel.INSTANCE;
 
@@ -38,16 +39,18 @@ public final class KernelSelector {
     return active.name();
   }
 
-  /// Starts the selection on a background thread. Idempotent.
-  public static void warmUp() {
+  /// Runs the selection on a background thread, as soon as a cell is coded and at the latest after
+  /// this delay. Only the first call has an effect.
+  public static void warmUpWithin(Duration delay) {
     if (STARTED.compareAndSet(false, true)) {
-      Thread.ofPlatform().daemon().name("erasure-warm-up").start(KernelSelector::select);
+      Thread.ofPlatform().daemon().name("erasure-warm-up").start(() -> select(delay));
     }
   }
 
   /// Starts the selection if necessary and waits until it completes or the timeout expires.
   public static void awaitSelection(Duration timeout) {
-    warmUp();
+    NEEDED.countDown();
+    warmUpWithin(Duration.ZERO);
     try {
       boolean _ = SELECTED.await(timeout.toNanos(), TimeUnit.NANOSECONDS);
     } catch (InterruptedException _) {
@@ -56,6 +59,7 @@ public final class KernelSelector {
   }
 
   static CodingKernel current() {
+    NEEDED.countDown();
     return active;
   }
 
@@ -78,8 +82,9 @@ public final class KernelSelector {
     return kernels;
   }
 
-  private static void select() {
+  private static void select(Duration delay) {
     try {
+      boolean _ = NEEDED.await(delay.toNanos(), TimeUnit.NANOSECONDS);
       selectWithRetries(
           candidates(),
           kernels -> KernelSelfTest.isStarved() ? active : KernelSelfTest.selectFastest(kernels),

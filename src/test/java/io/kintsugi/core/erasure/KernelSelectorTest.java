@@ -32,7 +32,7 @@ class KernelSelectorTest {
             "-XX:+IgnoreUnrecognizedVMOptions",
             "-XX:UseAVX=2");
     withoutVectors = startJvm(SelectionReporter.class);
-    KernelSelector.warmUp();
+    KernelSelector.warmUpWithin(Duration.ZERO);
   }
 
   @AfterAll
@@ -84,6 +84,11 @@ class KernelSelectorTest {
     assertThat(readOutput(process)).startsWith("vector-");
   }
 
+  @Test
+  void selectionWaitsForFirstCodedCell() throws Exception {
+    assertThat(readOutput(startJvm(DelayReporter.class))).isEqualTo("false true");
+  }
+
   private static Process startJvm(Class<?> main, String... flags) throws IOException {
     var command = new ArrayList<String>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
@@ -104,6 +109,23 @@ class KernelSelectorTest {
 
     public static void main(String[] arguments) {
       System.out.println(KernelSelector.candidates().getFirst().name());
+    }
+  }
+
+  /// Prints whether the selection has ended, before and after a cell is coded.
+  static final class DelayReporter {
+    private DelayReporter() {}
+
+    public static void main(String[] arguments) throws InterruptedException {
+      KernelSelector.warmUpWithin(Duration.ofDays(1));
+      var selection =
+          Thread.getAllStackTraces().keySet().stream()
+              .filter(thread -> thread.getName().equals("erasure-warm-up"))
+              .findAny()
+              .orElseThrow();
+      boolean endedBefore = selection.join(Duration.ofSeconds(2));
+      ReedSolomonCodec.of(6, 2).encode(new byte[8][64], 0, 64);
+      System.out.println(endedBefore + " " + selection.join(TIMEOUT));
     }
   }
 

@@ -8,6 +8,7 @@ import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.metadata.catalog.counter.CounterUpdater;
 import io.kintsugi.metadata.catalog.counter.SegmentPlacement;
@@ -36,7 +37,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Computes one durability report from the counts of versions by placement.
 ///
-/// It reads them in pages of one snapshot, so its memory does not grow with their number.
+/// It reads them in pages of one snapshot, so its memory does not grow with their number. The pages
+/// are added off the event loop, one at a time.
 final class DurabilityCalculation {
   private static final int PLACEMENTS_PER_PAGE = 5_000;
 
@@ -79,6 +81,7 @@ final class DurabilityCalculation {
   /// Stands for the data of a version without segments.
   private static final Redundancy UNREADABLE = new Redundancy(-1, -1, -1, List.of(), 0, 0);
 
+  private final RuntimeEnvironment env;
   private final List<OriginState> readable;
   private final List<String> readableIds;
   private final List<String> writableIds;
@@ -94,9 +97,11 @@ final class DurabilityCalculation {
   private boolean replaced;
 
   /// @param pool all origins, including those that are down
-  DurabilityCalculation(List<OriginState> pool, List<OriginState> readable, Instant startedAt) {
+  DurabilityCalculation(
+      RuntimeEnvironment env, List<OriginState> pool, List<OriginState> readable) {
+    this.env = env;
     this.readable = readable;
-    this.startedAt = startedAt;
+    startedAt = env.clock().instant();
     readableIds = readable.stream().map(OriginState::id).toList();
     writableIds = readable.stream().filter(OriginRank::acceptsShards).map(OriginState::id).toList();
     incarnations = new String[readable.size()];
@@ -148,14 +153,16 @@ final class DurabilityCalculation {
             tx,
             "SELECT origin_id, incarnation, state = 'ready' FROM origin WHERE state <> 'removed'");
     return Future.all(buckets, origins)
-        .compose(_ -> {
-          buckets
-              .result()
-              .forEach(row -> totalsByBucket.put(row.getInteger(0), new BucketTotals(row)));
-          origins.result().forEach(this::addOrigin);
-          return SequentialFutures.repeat(() -> addNextPage(tx));
-        })
-        .map(_ -> toReport());
+        .compose(_ ->
+            env.compute(() -> {
+              for (var row : buckets.result()) {
+                totalsByBucket.put(row.getInteger(0), new BucketTotals(row));
+              }
+              origins.result().forEach(this::addOrigin);
+              return true;
+            }))
+        .compose(_ -> SequentialFutures.repeat(() -> addNextPage(tx)))
+        .compose(_ -> env.compute(this::toReport));
   }
 
   /// Stops reading and responds with another report instead.
@@ -183,10 +190,11 @@ final class DurabilityCalculation {
           var ids = new HashSet<UUID>();
           groups.forEach(group -> ids.addAll(List.of(group.getArrayOfUUIDs("placement_ids"))));
           return Database.run(tx, PLACEMENTS, (Object) ids.toArray(UUID[]::new))
-              .map(placements -> {
-                addGroups(groups, placements);
-                return true;
-              });
+              .compose(placements ->
+                  env.compute(() -> {
+                    addGroups(groups, placements);
+                    return true;
+                  }));
         });
   }
 

@@ -140,7 +140,7 @@ public final class DurabilityReportQuery {
   }
 
   private Future<DurabilityReport> compute(List<OriginState> readableOrigins) {
-    var calculation = new DurabilityCalculation(pool, readableOrigins, env.clock().instant());
+    var calculation = new DurabilityCalculation(env, pool, readableOrigins);
     var computation = new Computation(calculation, readableOrigins, env.nanos());
     latest = computation;
     computation.report =

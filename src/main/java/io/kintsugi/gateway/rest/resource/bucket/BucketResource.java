@@ -258,14 +258,15 @@ public record BucketResource(RuntimeEnvironment env) {
             .request(CatalogHealContract.GET_UPLOAD_BACKLOG, new GetUploadBacklog())
             .map(total -> JsonObject.of("shards", total.shards(), "bytes", total.bytes()))
             .otherwiseEmpty();
-    return Future.all(report, origins, backlog)
-        .compose(_ -> {
-          var all = report.result().buckets();
+    var buckets =
+        report.compose(durability -> {
+          var all = durability.buckets();
           var ordered = byRisk ? all.stream().sorted(BY_RISK) : all.stream();
           return env.compute(ordered.limit(limit)::toList)
               .compose(selected -> describeDurability(selected, limit >= all.size()));
-        })
-        .map(buckets -> {
+        });
+    return Future.all(buckets, origins, backlog)
+        .map(_ -> {
           var durability = report.result();
           return RestResponse.data(
               new JsonObject()
@@ -282,7 +283,7 @@ public record BucketResource(RuntimeEnvironment env) {
                           .map(OriginState::id)
                           .toList())
                   .put("bucket_count", durability.buckets().size())
-                  .put("buckets", buckets));
+                  .put("buckets", buckets.result()));
         });
   }
 
