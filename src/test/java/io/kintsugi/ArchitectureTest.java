@@ -114,6 +114,7 @@ class ArchitectureTest {
           "OffHeapPool.HUGE_PAGES",
           "ProcessKeyRings.BY_KEY_FILE",
           "ReedSolomonCodec.CODECS",
+          "SecretCipher.DECRYPTERS",
           "TraceContext.LOCAL",
           "TraceContext.WAITS",
           "VerifyBufferPool.SHARED",

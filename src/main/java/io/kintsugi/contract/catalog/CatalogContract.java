@@ -658,9 +658,11 @@ public final class CatalogContract {
 
     /// Counts the objects that tolerate fewer losses than given; for 0, the unreadable ones.
     public long countBelow(int losses) {
-      return objectsByRedundancy.entrySet().stream()
-          .mapToLong(entry -> Integer.parseInt(entry.getKey()) < losses ? entry.getValue() : 0)
-          .sum();
+      long count = 0;
+      for (var entry : objectsByRedundancy.entrySet()) {
+        count += Integer.parseInt(entry.getKey()) < losses ? entry.getValue() : 0;
+      }
+      return count;
     }
 
     public long countWithoutSpare() {

@@ -25,6 +25,9 @@ public final class SecretCipher {
   private static final int ID_CHARS = 8;
   private static final SecureRandom RANDOM = new SecureRandom();
 
+  /// A list of keys decrypts thousands of secrets, and a new cipher costs more than its use.
+  private static final ThreadLocal<Cipher> DECRYPTERS = new ThreadLocal<>();
+
   private SecretCipher() {}
 
   public static String wrap(KeyRing keys, String purpose, byte[] plaintext) {
@@ -73,7 +76,8 @@ public final class SecretCipher {
     mac.update(header);
     System.arraycopy(mac.doFinal(plaintext), 0, header, PURPOSE_BYTES, NONCE_BYTES);
     try {
-      var ciphertext = newCipher(Cipher.ENCRYPT_MODE, key, header).doFinal(plaintext);
+      var ciphertext =
+          init(Cipher.getInstance(CIPHER), Cipher.ENCRYPT_MODE, key, header).doFinal(plaintext);
       var payload = ByteBuffer.allocate(HEADER_BYTES + ciphertext.length);
       return prefix(key)
           + Base64.getEncoder().encodeToString(payload.put(header).put(ciphertext).array());
@@ -104,16 +108,18 @@ public final class SecretCipher {
           "Secret was encrypted with a key that this node does not have");
     }
     try {
-      return newCipher(Cipher.DECRYPT_MODE, key, payload)
+      if (DECRYPTERS.get() == null) {
+        DECRYPTERS.set(Cipher.getInstance(CIPHER));
+      }
+      return init(DECRYPTERS.get(), Cipher.DECRYPT_MODE, key, payload)
           .doFinal(payload, HEADER_BYTES, payload.length - HEADER_BYTES);
     } catch (GeneralSecurityException e) {
       throw new IllegalArgumentException("Cannot decrypt secret: authentication failed", e);
     }
   }
 
-  private static Cipher newCipher(int mode, ClusterKey key, byte[] header)
+  private static Cipher init(Cipher cipher, int mode, ClusterKey key, byte[] header)
       throws GeneralSecurityException {
-    var cipher = Cipher.getInstance(CIPHER);
     var nonce = new GCMParameterSpec(TAG_BITS, header, PURPOSE_BYTES, NONCE_BYTES);
     cipher.init(mode, key.aesKey(ClusterKey.Purpose.WRAP), nonce);
     cipher.updateAAD(header, 0, PURPOSE_BYTES);

@@ -1,6 +1,7 @@
 package io.kintsugi.metadata.catalog.counter;
 
 import io.kintsugi.contract.model.shard.ShardLocation;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -24,25 +25,28 @@ public record SegmentPlacement(
   public record Copy(String originId, String incarnation, boolean damaged) {}
 
   public static SegmentPlacement parse(String text) {
-    var words = List.of(text.split(" ", -1));
-    var shards =
-        words.stream()
-            .skip(1)
-            .filter(word -> !word.endsWith(DEFERRED_SUFFIX))
-            .map(word -> Stream.of(word.split(",", -1)).map(SegmentPlacement::parseCopy).toList())
-            .toList();
-    var deferred =
-        words.stream()
-            .filter(word -> word.endsWith(DEFERRED_SUFFIX))
-            .map(word -> parseCopy(word).originId())
-            .toList();
+    var words = text.split(" ", -1);
+    var shards = new ArrayList<List<Copy>>(words.length);
+    var deferred = new ArrayList<String>();
+    for (int i = 1; i < words.length; i++) {
+      var word = words[i];
+      if (word.endsWith(DEFERRED_SUFFIX)) {
+        deferred.add(parseCopy(word).originId());
+      } else if (word.indexOf(',') < 0) {
+        shards.add(List.of(parseCopy(word)));
+      } else {
+        shards.add(Stream.of(word.split(",", -1)).map(SegmentPlacement::parseCopy).toList());
+      }
+    }
     return new SegmentPlacement(
-        words.getFirst().equals("dead") ? 0 : Integer.parseInt(words.getFirst()), shards, deferred);
+        words[0].equals("dead") ? 0 : Integer.parseInt(words[0]), shards, deferred);
   }
 
   private static Copy parseCopy(String text) {
-    var fields = text.split("/", -1);
-    return new Copy(fields[0], fields[1], fields.length > 2);
+    int first = text.indexOf('/');
+    int second = text.indexOf('/', first + 1);
+    var incarnation = text.substring(first + 1, second < 0 ? text.length() : second);
+    return new Copy(text.substring(0, first), incarnation, second >= 0);
   }
 
   public boolean isLive() {

@@ -25,9 +25,12 @@ import org.jspecify.annotations.Nullable;
 /// Runs the [DatabaseIntegrityCheck] and the [MissingRowQuery] in the background, and before the
 /// steps that would make the loss of rows permanent: journal snapshots and the removal of orphans.
 ///
-/// A node starts before the pages of a large database have been read. Their first check begins at
-/// once, and until it has passed, no background work acts on the absence of a row.
+/// A node starts before the pages of a large database have been read. Their first check begins
+/// seconds later, and until it has passed, no background work acts on the absence of a row.
 public final class CatalogIntegrityMonitor {
+  /// The check occupies a core, which the first requests need while no code is compiled.
+  private static final Duration FIRST_CHECK_DELAY = Duration.ofSeconds(3);
+
   private static final Duration MIN_PAUSE = Duration.ofMinutes(1);
   private static final Duration IDLE_PAUSE = Duration.ofHours(1);
 
@@ -107,7 +110,7 @@ public final class CatalogIntegrityMonitor {
             .stalledAfter(COMPLETE_INTERVAL)
             .start();
     if (hasUncheckedPages) {
-      env.awaitNodeStart().onSuccess(_ -> job.runNow());
+      env.awaitNodeStart().onSuccess(_ -> env.after(FIRST_CHECK_DELAY, job::runNow));
     }
   }
 

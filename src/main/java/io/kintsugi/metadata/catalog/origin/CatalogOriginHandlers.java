@@ -30,7 +30,7 @@ public final class CatalogOriginHandlers {
       OriginRepository origins,
       CounterUpdater counters,
       Duration counterPause) {
-    var usage = new OriginUsageQuery(counters);
+    var usage = new OriginUsageQuery(dispatcher.env(), counters);
     registerIdentities(dispatcher, databases, origins, usage);
     registerRegistry(dispatcher, databases, usage);
     registerOutages(dispatcher, databases, counters);

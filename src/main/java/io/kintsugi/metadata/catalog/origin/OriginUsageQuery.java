@@ -3,6 +3,7 @@ package io.kintsugi.metadata.catalog.origin;
 import io.kintsugi.contract.origin.CatalogRegistryContract.OriginUsage;
 import io.kintsugi.contract.origin.CatalogRegistryContract.UsageList;
 import io.kintsugi.contract.origin.SpaceUsage;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.metadata.catalog.counter.CounterUpdater;
 import io.kintsugi.metadata.catalog.counter.SegmentPlacement;
@@ -46,13 +47,15 @@ final class OriginUsageQuery {
     static final SoleCopies UNKNOWN = new SoleCopies(-1, -1);
   }
 
+  private final RuntimeEnvironment env;
   private final CounterUpdater counters;
 
   /// Concurrent callers share one pass over the placements.
   private final RequestBatcher<String, UsageList> passes =
       new RequestBatcher<>((_, all) -> runPass().map(sum -> Collections.nCopies(all.size(), sum)));
 
-  OriginUsageQuery(CounterUpdater counters) {
+  OriginUsageQuery(RuntimeEnvironment env, CounterUpdater counters) {
+    this.env = env;
     this.counters = counters;
   }
 
@@ -86,7 +89,8 @@ final class OriginUsageQuery {
   private Future<UsageList> runPass() {
     return counters.readCurrent(tx -> {
       var usage = new TreeMap<String, SpaceUsage>();
-      return forEachPlacement(tx, (placement, count, bytes) -> add(usage, placement, count, bytes))
+      return forEachPlacement(
+              env, tx, (placement, count, bytes) -> add(usage, placement, count, bytes))
           .map(_ -> usage.entrySet().stream().map(e -> new OriginUsage(e.getKey(), e.getValue())))
           .map(origins -> new UsageList(origins.toList()));
     });
@@ -99,18 +103,21 @@ final class OriginUsageQuery {
     void accept(SegmentPlacement placement, long segments, long bytes);
   }
 
-  static Future<Void> forEachPlacement(SqlConnection tx, PlacementConsumer consumer) {
+  /// Calls the consumer off the event loop, for one placement at a time.
+  static Future<Void> forEachPlacement(
+      RuntimeEnvironment env, SqlConnection tx, PlacementConsumer consumer) {
     var after = new AtomicReference<>(new UUID(0, 0));
     return SequentialFutures.repeat(() ->
         Database.run(tx, PAGE, after.get(), PAGE_SIZE)
-            .map(page -> {
-              for (var row : page) {
-                after.set(row.getUUID(0));
-                consumer.accept(
-                    SegmentPlacement.parse(row.getString(1)), row.getLong(2), row.getLong(3));
-              }
-              return page.size() == PAGE_SIZE;
-            }));
+            .compose(page ->
+                env.compute(() -> {
+                  for (var row : page) {
+                    after.set(row.getUUID(0));
+                    consumer.accept(
+                        SegmentPlacement.parse(row.getString(1)), row.getLong(2), row.getLong(3));
+                  }
+                  return page.size() == PAGE_SIZE;
+                })));
   }
 
   private static void add(

@@ -10,7 +10,6 @@ import io.kintsugi.contract.model.heal.HealCause;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.metadata.catalog.counter.CounterUpdater;
 import io.kintsugi.metadata.catalog.counter.SegmentPlacement;
-import io.kintsugi.metadata.catalog.counter.SegmentPlacement.Copy;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -20,8 +19,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Computes the [PoolWorkload] from the counts of segments by placement. Unlike a report on
@@ -74,7 +75,7 @@ final class PoolWorkloadQuery {
     if (latest == null || (latest.isComplete() && startNanos - expiryNanos >= 0)) {
       latest =
           counters
-              .read(PoolWorkloadQuery::read)
+              .read(this::read)
               .andThen(_ -> {
                 long reuseNanos = (env.nanos() - startNanos) * REUSE_FACTOR;
                 expiryNanos =
@@ -84,7 +85,7 @@ final class PoolWorkloadQuery {
     return latest;
   }
 
-  private static Future<PoolWorkload> read(SqlConnection tx) {
+  private Future<PoolWorkload> read(SqlConnection tx) {
     var origins = Database.run(tx, ORIGINS);
     var packed = Database.run(tx, PACKED_SHARE);
     var causes = Database.run(tx, RUNNING_CAUSES);
@@ -92,7 +93,7 @@ final class PoolWorkloadQuery {
     return Future.all(origins, packed, causes, rates)
         .compose(_ -> {
           var totals = new Totals(origins.result(), packed.result().iterator().next().getDouble(0));
-          return OriginUsageQuery.forEachPlacement(tx, totals::add)
+          return OriginUsageQuery.forEachPlacement(env, tx, totals::add)
               .map(_ -> toWorkload(totals, causes.result(), rates.result()));
         });
   }
@@ -122,11 +123,19 @@ final class PoolWorkloadQuery {
     final Map<String, ShardVolume> stored = new HashMap<>();
     ShardVolume toRebuild = ShardVolume.NONE;
     ShardVolume toDrain = ShardVolume.NONE;
-    private final Map<String, Row> origins = new HashMap<>();
+    private final Map<String, String> intactIncarnations = new HashMap<>();
+    private final Set<String> drainingIds = new HashSet<>();
     private final double packedShare;
 
     Totals(RowSet<Row> readyOrigins, double packedShare) {
-      readyOrigins.forEach(row -> origins.put(row.getString("origin_id"), row));
+      for (var origin : readyOrigins) {
+        if (!origin.getBoolean("backfilling")) {
+          intactIncarnations.put(origin.getString("origin_id"), origin.getString("incarnation"));
+        }
+        if (origin.getBoolean("draining")) {
+          drainingIds.add(origin.getString("origin_id"));
+        }
+      }
       this.packedShare = packedShare;
     }
 
@@ -139,9 +148,16 @@ final class PoolWorkloadQuery {
       int intactShards = 0;
       boolean draining = false;
       for (var copies : placement.shards()) {
-        copies.forEach(copy -> stored.merge(copy.originId(), volume, ShardVolume::plus));
-        intactShards += copies.stream().anyMatch(this::isIntact) ? 1 : 0;
-        draining |= copies.stream().allMatch(this::isDraining);
+        boolean anyIntact = false;
+        boolean allDraining = true;
+        for (var copy : copies) {
+          stored.merge(copy.originId(), volume, ShardVolume::plus);
+          anyIntact |=
+              !copy.damaged() && copy.incarnation().equals(intactIncarnations.get(copy.originId()));
+          allDraining &= drainingIds.contains(copy.originId());
+        }
+        intactShards += anyIntact ? 1 : 0;
+        draining |= allDraining;
       }
       if (intactShards < placement.shards().size() && intactShards >= placement.dataShards()) {
         toRebuild = toRebuild.plus(volume);
@@ -149,19 +165,6 @@ final class PoolWorkloadQuery {
       if (draining) {
         toDrain = toDrain.plus(volume);
       }
-    }
-
-    private boolean isIntact(Copy copy) {
-      var origin = origins.get(copy.originId());
-      return origin != null
-          && !copy.damaged()
-          && !origin.getBoolean("backfilling")
-          && origin.getString("incarnation").equals(copy.incarnation());
-    }
-
-    private boolean isDraining(Copy copy) {
-      var origin = origins.get(copy.originId());
-      return origin != null && origin.getBoolean("draining");
     }
   }
 }
