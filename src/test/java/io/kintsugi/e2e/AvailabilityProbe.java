@@ -47,8 +47,6 @@ final class AvailabilityProbe implements AutoCloseable {
   private final Set<Integer> kept = ConcurrentHashMap.newKeySet();
   private final Set<Integer> deleted = ConcurrentHashMap.newKeySet();
   private volatile List<S3Gateway> gateways;
-  private volatile int slowdown = 1;
-  private int ticks;
   private int round;
 
   @SuppressWarnings("FutureReturnValueIgnored") // Runs until the timer is closed.
@@ -63,11 +61,6 @@ final class AvailabilityProbe implements AutoCloseable {
   /// Sends further requests to these gateways in turn.
   void use(List<S3Gateway> next) {
     gateways = next;
-  }
-
-  /// Multiplies the time between two rounds by the factor; 1 is the normal pace.
-  void slowDown(int factor) {
-    slowdown = factor;
   }
 
   private NodeS3Client clientFor(int number) {
@@ -85,9 +78,6 @@ final class AvailabilityProbe implements AutoCloseable {
   }
 
   private void startRound() {
-    if (++ticks % slowdown != 0) {
-      return;
-    }
     int number = ++round;
     var client = clientFor(number);
     start(Kind.READ, () -> client.get(BUCKET, keyOf(0)));

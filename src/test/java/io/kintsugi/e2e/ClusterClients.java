@@ -64,7 +64,6 @@ final class ClusterClients implements AutoCloseable {
   private final Map<String, Version> recentVersions = new ConcurrentHashMap<>();
 
   private volatile int keySet;
-  private volatile int slowdown = 1;
   private volatile boolean stopped;
 
   private record Version(long value, String etag) {}
@@ -115,11 +114,6 @@ final class ClusterClients implements AutoCloseable {
     keySet++;
   }
 
-  /// Multiplies the clients' pauses by the factor; 1 is the normal pace.
-  void slowDown(int factor) {
-    slowdown = factor;
-  }
-
   private NodeS3Client storeOf(S3Gateway node) {
     return storesByUrl.computeIfAbsent(node.s3Url(), _ -> node.openClient());
   }
@@ -130,7 +124,7 @@ final class ClusterClients implements AutoCloseable {
       while (!stopped) {
         // Requests to a stopped node would only add unknown outcomes.
         failed = (failed && !isListening(node)) || !sendRequest(node, random);
-        Thread.sleep(random.nextInt(MAX_THINK_MILLIS * slowdown));
+        Thread.sleep(random.nextInt(MAX_THINK_MILLIS));
       }
     } catch (InterruptedException | RuntimeException e) {
       violations.add("A client of " + node.name() + " ended: " + e);

@@ -20,7 +20,6 @@ import software.amazon.awssdk.core.sync.RequestBody;
 /// an [AvailabilityProbe] saw. [MachineLossIT] runs it as a process in the machines' network.
 final class MachineScenarios {
   private static final Duration HEAL_TIMEOUT = Duration.ofMinutes(10);
-  private static final int LIGHT_LOAD_SLOWDOWN = 10;
   private static final long GIB = 1L << 30;
   private static final String DATABASE = "/var/lib/kintsugi-postgres/data";
 
@@ -65,7 +64,6 @@ final class MachineScenarios {
 
   /// The arguments are a working directory, a directory for logs, and the scenarios or seeds.
   public static void main(String[] args) throws Exception {
-
     var scenarios = List.of(args).subList(2, args.length);
     var cluster = new GeneratedCluster(Path.of(args[0]), Path.of(args[1]));
     Thread.ofPlatform().daemon().start(() -> exitWithParent(cluster));
@@ -149,9 +147,7 @@ final class MachineScenarios {
       }
       case RETIRE_MACHINE ->
           observeReturn(
-              "A machine is added, and the primary's retired",
-              () -> underLightLoad(() -> retire(primary)),
-              primary);
+              "A machine is added, and the primary's retired", () -> retire(primary), primary);
       case CUT_POWER -> cutPower(primary);
       case CUT_POWER_WHILE_REJOINING -> {
         observe("Primary's machine is cut off", () -> setConnected(primary, false), primary);
@@ -454,17 +450,6 @@ final class MachineScenarios {
     cluster.administer(added, "nodes remove " + old.name());
     cluster.unlist(old);
     updateAllMachines();
-  }
-
-  /// Four machines at full load saturate a host with fewer cores than that. Their nodes then miss
-  /// heartbeats, and a procedure that waits for full redundancy never gets there.
-  private void underLightLoad(Action procedure) throws Exception {
-    int slowdown = Runtime.getRuntime().availableProcessors() < 4 ? LIGHT_LOAD_SLOWDOWN : 1;
-    clients.slowDown(slowdown);
-    probe.slowDown(slowdown);
-    procedure.run();
-    clients.slowDown(1);
-    probe.slowDown(1);
   }
 
   private void updateAllMachines() throws Exception {
