@@ -169,13 +169,20 @@ final class MachineScenarios {
       }
       case DAMAGE_ETCD -> {
         var standby = cluster.synchronousStandby();
-        observeReturn("The data of an etcd member is damaged", () -> damageEtcd(standby), standby);
+        observeReturn(
+            "The data of an etcd member is damaged",
+            () -> {
+              damageEtcd(standby);
+              // The verdict takes a few seconds to notice the damage, so it cannot show the repair.
+              patiently("the new member").untilAsserted(() -> checkEtcd(standby));
+            },
+            standby);
         observeReturn(
             "The same, with install --replace",
             () -> {
               damageEtcd(standby);
               cluster.runInstall(standby, "--replace");
-              standby.run("/etc/kintsugi/bin/etcdctl", "endpoint", "health");
+              checkEtcd(standby);
             },
             standby);
       }
@@ -289,6 +296,10 @@ final class MachineScenarios {
 
   private static void damageEtcd(TestMachine machine) throws Exception {
     damage(machine, "kintsugi-etcd", "/var/lib/kintsugi-etcd/data/member/snap/db", 8192);
+  }
+
+  private static void checkEtcd(TestMachine machine) throws Exception {
+    machine.run("/etc/kintsugi/bin/etcdctl", "endpoint", "health");
   }
 
   private static void damage(TestMachine machine, String unit, String file, int bytes)
