@@ -38,6 +38,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /// Tests streaming shards to and from an origin (B9, F2), including hung origins (T16).
 @ExtendWith(VertxExtension.class)
@@ -110,6 +112,24 @@ class OriginStreamsTest {
         () -> fixture.startWrite("disk-1", incarnation, name.path(), bytes, bytes.length, true));
     assertThat(driver.fileFlushes.get()).isBetween(2, 5);
     assertThat(fixture.path(SHARDS, 0, "disk-1")).hasBinaryContent(bytes);
+  }
+
+  /// The stream ends early, so whatever has waited for more is never written.
+  @ParameterizedTest
+  @CsvSource({"4096, 0", "59000, 0", "30000, 30000"})
+  void headerAndLastBlockWaitForWhatFollows(int sentBytes, int writtenBytes) throws Exception {
+    var driver = new FaultyDriver(fixture.root("disk-1"));
+    fixture.origin("disk-1").start(_ -> driver);
+    int before = driver.writtenFileBytes.get();
+    var incarnation = fixture.incarnation("disk-1");
+    var bytes = new byte[sentBytes];
+    assertFails(
+        INVALID_REQUEST,
+        () ->
+            fixture.onContext(() ->
+                fixture.startWrite(
+                    "disk-1", incarnation, SHARDS.name(0).path(), bytes, 60_000, true)));
+    assertThat(driver.writtenFileBytes).hasValue(before + writtenBytes);
   }
 
   @Test

@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
 
 /// Computes a stable identity for a local directory from its file system id and inode. The device
 /// number is only a fallback, because it can change on reboot or be reused by another disk.
@@ -25,9 +26,16 @@ final class FileSystemIdentity {
     this.fileSystemId = fileSystemId;
   }
 
-  static FileSystemIdentity of(Path directory, StatVfs statVfs) throws IOException {
-    var attributes = Files.readAttributes(directory, "unix:dev,ino,fileKey");
-    return new FileSystemIdentity(attributes, statVfs.fileSystemId(directory));
+  /// @param previous saves a `stat` if it has the same device and inode
+  static FileSystemIdentity of(
+      PathHandle directory, StatVfs statVfs, @Nullable FileSystemIdentity previous)
+      throws IOException {
+    var fileKey = directory.attributes().fileKey();
+    var attributes =
+        previous != null && fileKey.equals(previous.attributes.get("fileKey"))
+            ? previous.attributes
+            : Files.readAttributes(directory.path(), "unix:dev,ino,fileKey");
+    return new FileSystemIdentity(attributes, statVfs.fileSystemId(directory.path()));
   }
 
   String key() throws IOException {

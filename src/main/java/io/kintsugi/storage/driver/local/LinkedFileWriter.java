@@ -58,7 +58,7 @@ final class LinkedFileWriter {
   /// Only the owner or a privileged process may choose the time.
   private static boolean canSetTime(PathHandle file) throws IOException {
     try {
-      Files.setLastModifiedTime(file.path(), file.attributes().lastModifiedTime());
+      Files.setLastModifiedTime(file.path(), Files.getLastModifiedTime(file.path()));
       return true;
     } catch (FileSystemException _) {
       return false;

@@ -82,6 +82,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   private final AtomicLong reservedBytes = new AtomicLong();
   private volatile Expectation expectation = new Expectation(null);
   private volatile @Nullable RootCheck rootCheck;
+  private volatile @Nullable FileSystemIdentity lastIdentity;
   private volatile int deniedModeBits;
   private volatile boolean onXfs;
 
@@ -118,7 +119,9 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   }
 
   private FileSystemIdentity identityOf(PathHandle handle) throws IOException {
-    return FileSystemIdentity.of(handle.path(), statVfs);
+    var identity = FileSystemIdentity.of(handle, statVfs, lastIdentity);
+    lastIdentity = identity;
+    return identity;
   }
 
   @Override

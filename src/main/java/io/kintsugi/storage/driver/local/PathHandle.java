@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /// A descriptor of a file or directory, through which names are resolved without following symbolic
 /// links. Every access of [LocalDriver] goes through one, so another user who renames entries or
@@ -37,6 +38,7 @@ final class PathHandle implements AutoCloseable {
   private final int descriptor;
   private final Path path;
   private boolean owned;
+  private @Nullable BasicFileAttributes attributes;
 
   private PathHandle(int descriptor, boolean owned) {
     this.descriptor = descriptor;
@@ -61,8 +63,12 @@ final class PathHandle implements AutoCloseable {
     return LocalFileNameCodec.resolve(path, name.isEmpty() ? "." : PathValidator.fileName(name));
   }
 
+  /// Returns the attributes as they were at the first call.
   BasicFileAttributes attributes() throws IOException {
-    return Files.readAttributes(path, BasicFileAttributes.class);
+    if (attributes == null) {
+      attributes = Files.readAttributes(path, BasicFileAttributes.class);
+    }
+    return attributes;
   }
 
   /// Opens a directory below this one. Fails like a missing one if any segment is a link.

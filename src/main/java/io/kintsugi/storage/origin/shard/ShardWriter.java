@@ -34,6 +34,10 @@ public final class ShardWriter {
   /// Writeback starts after this many bytes, which keeps the disk busy and the final flush short.
   private static final long WRITEBACK_BYTES = 2L << 20;
 
+  /// A header or footer of up to this size is written together with the adjacent block, because
+  /// handing a task to a disk thread costs more than writing it.
+  private static final int SMALL_WRITE_BYTES = 8 << 10;
+
   private final ShardOrigin origin;
   private final FlushGroups flushGroups;
   private final WriteShard request;
@@ -45,6 +49,7 @@ public final class ShardWriter {
   private final IoStream stream;
   private final List<Buffer> pending = new ArrayList<>();
   private long receivedBytes;
+  private long submittedBytes;
   private long writebackOffset;
   private Future<?> writeback = Future.succeededFuture();
   private Future<Long> flush = Future.succeededFuture();
@@ -172,10 +177,11 @@ public final class ShardWriter {
   }
 
   private void writePending() {
-    if (ended || resuming || (pending.isEmpty() && !streamEnded)) {
+    if (ended || resuming || (!streamEnded && shouldAwaitMore())) {
       return;
     }
     source.pause();
+    submittedBytes = receivedBytes;
     var bytes = List.copyOf(pending);
     pending.clear();
     if (streamEnded) {
@@ -189,6 +195,11 @@ public final class ShardWriter {
           writePending();
         })
         .onFailure(this::onIoFailure);
+  }
+
+  private boolean shouldAwaitMore() {
+    return receivedBytes - submittedBytes <= SMALL_WRITE_BYTES
+        || request.sizeBytes() - receivedBytes <= SMALL_WRITE_BYTES;
   }
 
   private void resumeSource() {
