@@ -230,6 +230,7 @@ class CrashPointsIT {
           var rows = new NodeDatabase(data);
           assertThat(rows.query("SELECT count(*) FROM segment WHERE NOT live")).containsOnly("0");
           assertThat(rows.query("SELECT origin_id FROM garbage_shard")).isEmpty();
+          assertThat(rows.query("SELECT version_id FROM version_tombstone")).isEmpty();
           assertThat(rows.query("SELECT name FROM orphan_candidate WHERE state <> 'seen'"))
               .isEmpty();
           assertThat(quarantined()).isEmpty();
