@@ -157,9 +157,11 @@ public final class SafetyAssessment {
 
   /// Judges the room in the pool, for which one bucket of each layout suffices.
   public void addPool(PoolCapacity pool, List<Bucket> buckets) {
-    var ratios = pool.layouts(buckets).stream().mapToDouble(room -> room.usedRatio());
-    // Nothing fits in a layout without capacity.
-    double used = ratios.map(ratio -> Double.isNaN(ratio) ? 1 : ratio).max().orElse(0);
+    var ratios = pool.layouts(buckets).stream().map(room -> room.usedRatio()).toList();
+    if (ratios.contains(Double.NaN)) {
+      add("pool-unwritable", List.of("pool"), "");
+    }
+    double used = ratios.stream().filter(ratio -> !ratio.isNaN()).reduce(0.0, Math::max);
     if (used >= 0.8) {
       add(used >= 0.95 ? "pool-full" : "pool-filling", List.of("pool"), used);
       explained.add("StorageCapacityWarning");

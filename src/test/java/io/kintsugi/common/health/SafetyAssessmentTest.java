@@ -19,6 +19,7 @@ import io.kintsugi.contract.importer.ReplicationContract.SiteProgress;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRow;
 import io.kintsugi.contract.importer.ReplicationContract.SiteStatus;
+import io.kintsugi.contract.model.bucket.LayoutMode;
 import io.kintsugi.contract.model.heal.OutageState;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.task.RunState;
@@ -158,6 +159,13 @@ public class SafetyAssessmentTest {
         List.of(RestBusStubs.origin("d", health, MarkerState.OURS)),
         List.of(new OriginOutage("d", outage, AT, null)));
     assertThat(String.join(" ", codes())).isEqualTo(code);
+  }
+
+  @Test
+  void poolWithTooFewOriginsIsNotCalledFull() {
+    assessment.addPool(
+        TestPools.ofSizes(100, 100), List.of(TestPools.bucket("a", "3+2", LayoutMode.FIXED, 1)));
+    assertThat(codes()).containsExactly("pool-unwritable");
   }
 
   @Test
