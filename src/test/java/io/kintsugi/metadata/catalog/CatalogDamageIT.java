@@ -57,9 +57,6 @@ import io.kintsugi.core.format.WriteId;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.io.RandomAccessFile;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.sql.Connection;
 import java.time.Duration;
 import java.util.List;
@@ -67,6 +64,7 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// A page of zeros hides rows without an error. The catalog must not act on their absence.
@@ -75,6 +73,14 @@ class CatalogDamageIT {
   private static final ListVersions VERSIONS = new ListVersions("files", "", null, null, null, 10);
   private static final DeleteObjects DELETE =
       new DeleteObjects("files", List.of(new DeleteKey("key", null, WritePrecondition.NONE)));
+
+  /// Fills 4,200 pages.
+  private static final String ADD_MANY_KEYS =
+      """
+      ALTER TABLE object SET (fillfactor = 10, autovacuum_enabled = off);
+      INSERT INTO object SELECT bucket_id, n::text, version_id, 0, repeat('e', 800), now()
+        FROM object, generate_series(1, 4200) n
+      """;
 
   private String shardPath = "";
   private String versionId = "";
@@ -180,24 +186,38 @@ class CatalogDamageIT {
     }
   }
 
-  @Test
-  void unusedPagesAtTheEndOfManyKeysMakeNoListingWaitForTheirCheck() throws Exception {
+  @ParameterizedTest
+  @CsvSource({"1, 1", "3, 1", "100, 8"})
+  void zeroedPagesOfTheNewestOfManyKeysAreFoundBeforeAnyListing(int fromEnd, int pages)
+      throws Exception {
+    try (var catalog = startWithZeroed("object", -fromEnd, pages, ADD_MANY_KEYS)) {
+      assertThat(DatabaseIntegrityCheck.findDamage(catalog.address, Depth.CHANGED_KEYS, false))
+          .isNotNull();
+    }
+  }
+
+  /// @param followedByRows whether a used page follows, so that only the free space map tells
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void unusedPagesAtTheEndOfManyKeysMakeNoListingWaitForTheirCheck(boolean followedByRows)
+      throws Exception {
     try (var catalog = startIntact(new JsonObject());
         var blocker = catalog.connect();
         var statement = blocker.createStatement()) {
-      statement.execute(
-          """
-          ALTER TABLE object SET (fillfactor = 10, autovacuum_enabled = off);
-          INSERT INTO object SELECT bucket_id, n::text, version_id, 0, repeat('e', 800), now()
-            FROM object, generate_series(1, 4200) n
-          """);
+      statement.execute(ADD_MANY_KEYS);
       statement.execute("VACUUM object");
       var path =
           statement.executeQuery(
               "SELECT current_setting('data_directory') || '/' || pg_relation_filepath('object')");
       path.next();
       try (var table = new RandomAccessFile(path.getString(1), "rw")) {
-        table.setLength(table.length() + 512 * 8192);
+        table.setLength(table.length() + (followedByRows ? 20 : 512) * 8192);
+      }
+      if (followedByRows) {
+        statement.execute(
+            "INSERT INTO object SELECT bucket_id, 'new', version_id, 0, etag, now() FROM object"
+                + " WHERE key = '1'");
+        statement.execute("VACUUM object");
       }
       catalog.adminSql(
           "ALTER DATABASE %s SET lock_timeout = '1s'".formatted(catalog.address.database()));
@@ -477,6 +497,12 @@ class CatalogDamageIT {
 
   /// Returns a catalog that had one object before the table was zeroed.
   private CatalogFixture startWithZeroed(String table, String... preparations) throws Exception {
+    return startWithZeroed(table, 0, 1, preparations);
+  }
+
+  /// @param firstPage negative to count from the end
+  private CatalogFixture startWithZeroed(
+      String table, int firstPage, int pages, String... preparations) throws Exception {
     var original = startIntact(new JsonObject());
     var copy = original.address.database() + "_damaged";
     try (original;
@@ -490,8 +516,10 @@ class CatalogDamageIT {
           statement.executeQuery(
               "SELECT current_setting('data_directory'), pg_relation_filepath('" + table + "')");
       file.next();
-      Files.write(
-          Path.of(file.getString(1), file.getString(2)), new byte[8192], StandardOpenOption.WRITE);
+      try (var heap = new RandomAccessFile(file.getString(1) + "/" + file.getString(2), "rw")) {
+        heap.seek(firstPage * 8192L + (firstPage < 0 ? heap.length() : 0));
+        heap.write(new byte[pages * 8192]);
+      }
     }
     // The server has no page of the copy in its cache.
     original.adminSql(
