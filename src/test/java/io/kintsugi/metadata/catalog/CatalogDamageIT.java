@@ -211,7 +211,7 @@ class CatalogDamageIT {
               "SELECT current_setting('data_directory') || '/' || pg_relation_filepath('object')");
       path.next();
       try (var table = new RandomAccessFile(path.getString(1), "rw")) {
-        table.setLength(table.length() + (followedByRows ? 20 : 512) * 8192);
+        table.setLength(table.length() + (followedByRows ? 20 : 512) * 8192L);
       }
       if (followedByRows) {
         statement.execute(
