@@ -80,7 +80,7 @@ public final class MinioBenchmark implements Callable<Integer> {
   @Option(names = "--regress", hidden = true)
   private boolean regress;
 
-  @Option(names = "--dir", description = "Parent of the data directories; needs about 40 GB.")
+  @Option(names = "--dir", description = "Parent of the data directories; needs up to 70 GB.")
   private Path parent = Path.of(System.getProperty("java.io.tmpdir"));
 
   private final List<ComparedStore> stores = new ArrayList<>();
