@@ -648,5 +648,7 @@ class CatalogOutageIT {
     catalog.sql("DELETE FROM heal_task");
     catalog.sql("DELETE FROM location WHERE write_id::text LIKE '00000000-0000-00ff-%'");
     catalog.sql("DELETE FROM segment WHERE write_id::text LIKE '00000000-0000-00ff-%'");
+    // The fixture does not count in the background, so later tests would find the counters behind.
+    catalog.sql("SELECT 1 FROM reset_counters()");
   }
 }
