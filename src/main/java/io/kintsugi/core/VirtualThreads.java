@@ -19,6 +19,16 @@ import java.util.function.Supplier;
 public final class VirtualThreads {
   private VirtualThreads() {}
 
+  /// Starts the JDK's poller, which virtual threads need to wait for a socket. The JDK would start
+  /// it on first use, and never tries again if no file descriptor is free at that moment.
+  public static void startSocketPoller() {
+    try {
+      Class.forName("sun.nio.ch.Poller");
+    } catch (ClassNotFoundException _) {
+      // This JDK waits for sockets in another way.
+    }
+  }
+
   /// Throws unless the calling verticle runs on virtual threads. Meant for its `start`.
   public static Context requireContext() {
     var context = Vertx.currentContext();

@@ -24,6 +24,7 @@ import io.kintsugi.core.BuildVersion;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.ProcessIdentity;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.VirtualThreads;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.VertxMessageBus;
 import io.kintsugi.core.diagnostics.ProcessMeters;
@@ -301,6 +302,7 @@ public final class KintsugiNode {
   private static void warmUp(VerticleDeploymentConfig verticles) {
     SchemaMigrator.warmUp();
     prepareCipher();
+    VirtualThreads.startSocketPoller();
     if (verticles.names().contains("rest")) {
       ApiContract.warmUp();
     }

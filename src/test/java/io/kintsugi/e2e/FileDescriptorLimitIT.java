@@ -12,6 +12,7 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -152,6 +153,8 @@ class FileDescriptorLimitIT {
             .orElseThrow()
             .run(System.out, System.err, "--create", "--file", jar, "-C", classes, ".");
     assertThat(exitCode).isZero();
+    // The node looks for PostgreSQL beside its jar.
+    Files.createSymbolicLink(data.resolve("lib"), Path.of(classes).resolveSibling("lib"));
     node = RunningNode.start(data, List.of("sh", "-c", ULIMIT_WRAPPER, "sh", classes, jar));
   }
 
@@ -191,6 +194,11 @@ class FileDescriptorLimitIT {
           .allSatisfy(response -> assertThat(response).startsWith(UNAVAILABLE + " <"));
       assertRecovered(store);
     }
+  }
+
+  @Test
+  void socketPollerStartsWithTheNode() throws Exception {
+    assertThat(node.jcmd("Thread.print")).containsPattern("\"(Master|Read-)Poller\"");
   }
 
   private void prepare(NodeS3Client store) {
