@@ -66,7 +66,7 @@ class FileDescriptorLimitIT {
       """
           .formatted(MAX_OPEN_FILES);
 
-  @TempDir private static Path data;
+  @TempDir private Path data;
   private final ExpectedObjects expected = new ExpectedObjects(BUCKET);
   private final Queue<String> rejections = new ConcurrentLinkedQueue<>();
   private final Queue<String> connectionErrors = new ConcurrentLinkedQueue<>();

@@ -649,6 +649,6 @@ class CatalogOutageIT {
     catalog.sql("DELETE FROM location WHERE write_id::text LIKE '00000000-0000-00ff-%'");
     catalog.sql("DELETE FROM segment WHERE write_id::text LIKE '00000000-0000-00ff-%'");
     // The fixture does not count in the background, so later tests would find the counters behind.
-    catalog.sql("SELECT 1 FROM reset_counters()");
+    catalog.sql("SELECT reset_counters(); DELETE FROM recount_queue");
   }
 }
