@@ -17,6 +17,7 @@ import io.kintsugi.gateway.rest.RestTestClient;
 import io.kintsugi.storage.driver.ExternalS3Server;
 import io.kintsugi.storage.driver.SambaServer;
 import io.kintsugi.storage.driver.SshServer;
+import io.kintsugi.testing.ExpectedErrors;
 import io.kintsugi.testing.OlderStore;
 import io.kintsugi.tool.cli.CliResult;
 import io.vertx.core.json.JsonObject;
@@ -61,6 +62,8 @@ import software.amazon.awssdk.services.s3.model.Tag;
 /// store. If the earlier build has an older store format, it must refuse the result without
 /// changing it.
 @ExtendWith(NodeLogs.class)
+// 1.0.0-rc.2 can log this while it stops. Later builds have no file cache.
+@ExpectedErrors("cacheDir has been removed")
 class FullStopUpgradeScenario {
   private static final Duration TIMEOUT = Duration.ofMinutes(3);
   private static final List<String> BUCKETS = List.of("plain", "wide", "versions", "locked");
