@@ -142,10 +142,12 @@ final class HeadlessBrowser implements AutoCloseable {
     click(By.xpath(button));
   }
 
+  /// Replaces the text of a field, once it is visible. A file input may stay hidden.
   void type(String selector, CharSequence... keys) {
     eventually(() -> {
       var field = driver.findElement(By.cssSelector(selector));
-      if (field.isDisplayed()) {
+      // A dialog opens a frame after its fields appear. Until then, clearing fails and is repeated.
+      if (!"file".equals(field.getDomAttribute("type")) || field.isDisplayed()) {
         field.clear();
       }
       field.sendKeys(keys);
