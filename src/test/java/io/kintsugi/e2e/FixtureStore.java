@@ -1,6 +1,7 @@
 package io.kintsugi.e2e;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNullElse;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.core.JsonCodec;
@@ -11,6 +12,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Instant;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
@@ -19,6 +21,7 @@ import java.util.function.Consumer;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 import java.util.zip.ZipOutputStream;
+import org.jspecify.annotations.Nullable;
 import software.amazon.awssdk.awscore.AwsRequestOverrideConfiguration;
 import software.amazon.awssdk.utils.Md5Utils;
 
@@ -60,13 +63,24 @@ record FixtureStore(Path root) {
     }
   }
 
+  /// A version that only soft delete holds.
+  ///
+  /// @param time when it was still current
+  record RetainedVersion(StoredVersion version, Instant time) {}
+
+  /// @param retained null in the archive of 1.0.0-rc.2, which had no soft delete
   /// @param accessKey with `secretKey`, that of a user whose group has a policy
   /// @param inventory what the release answered before it was stopped
   record Contents(
       List<StoredVersion> versions,
+      @Nullable List<RetainedVersion> retained,
       String accessKey,
       String secretKey,
-      Map<String, String> inventory) {}
+      Map<String, String> inventory) {
+    List<RetainedVersion> retainedOrNone() {
+      return requireNonNullElse(retained, List.of());
+    }
+  }
 
   Path clusterKey() {
     return root.resolve("cluster.key");

@@ -39,7 +39,9 @@ class FixtureStoreIT {
   @Tag("smoke")
   void extractsEveryVersion(Path archive) throws Exception {
     var store = FixtureStore.unpack(archive, temp.resolve("store"));
-    var versions = store.readContents().versions();
+    var contents = store.readContents();
+    var versions = new ArrayList<>(contents.versions());
+    contents.retainedOrNone().forEach(retained -> versions.add(retained.version()));
     assertExtracted(store, store.origins(), versions, "all");
 
     // That leaves exactly k shards of each striped object.
@@ -49,6 +51,18 @@ class FixtureStoreIT {
             .toList();
     var spread = versions.stream().filter(version -> version.bucket().equals("spread")).toList();
     assertExtracted(store, encrypted, spread, "encrypted", "--bucket", "spread");
+
+    for (var retained : contents.retainedOrNone()) {
+      var version = retained.version();
+      assertExtracted(
+          store,
+          store.origins(),
+          List.of(version),
+          version.bucket() + "-" + version.key(),
+          "--bucket=" + version.bucket(),
+          "--prefix=" + version.key(),
+          "--at=" + retained.time());
+    }
   }
 
   private void assertExtracted(
@@ -71,8 +85,9 @@ class FixtureStoreIT {
     var found = new ArrayList<StoredVersion>();
     for (var entry : run.manifest()) {
       if (!entry.deleteMarker()) {
-        var version =
-            new StoredVersion(entry.bucket(), entry.key(), entry.version(), (int) entry.size());
+        // The retained versions were written without versioning; `extract` shows their internal id.
+        var id = entry.deleted() == null ? entry.version() : "null";
+        var version = new StoredVersion(entry.bucket(), entry.key(), id, (int) entry.size());
         assertContent(version, Files.readAllBytes(run.file(entry)));
         assertThat(entry.uncertain()).as("%s is missing from the journal", version).isFalse();
         found.add(version);
@@ -103,6 +118,12 @@ class FixtureStoreIT {
       }
       assertThat(FixtureStore.takeInventory(node)).containsAllEntriesOf(contents.inventory());
       assertPolicyDecides(node, contents);
+      for (var retained : contents.retainedOrNone()) {
+        var version = retained.version();
+        FixtureStore.cli(
+            node, "buckets restore %s --to %s".formatted(version.bucket(), retained.time()));
+        assertContent(version, read(client, version));
+      }
       assertThat(node.rest().deepScanIssues()).isEmpty();
       FixtureStore.cli(node, "backup restore " + store.backup());
     }

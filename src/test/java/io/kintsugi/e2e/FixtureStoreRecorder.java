@@ -12,6 +12,7 @@ import io.kintsugi.core.format.PackName;
 import io.kintsugi.core.format.StoragePaths;
 import io.kintsugi.core.format.WriteId;
 import io.kintsugi.e2e.FixtureStore.Contents;
+import io.kintsugi.e2e.FixtureStore.RetainedVersion;
 import io.kintsugi.e2e.FixtureStore.StoredVersion;
 import io.kintsugi.storage.object.support.DataPathConfig;
 import io.kintsugi.upgrade.PreviousRelease;
@@ -21,6 +22,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -56,6 +58,7 @@ class FixtureStoreRecorder {
   @TempDir Path temp;
   private FixtureStore store;
   private final List<StoredVersion> versions = new ArrayList<>();
+  private final List<RetainedVersion> retained = new ArrayList<>();
 
   @BeforeEach
   void createStore() {
@@ -76,6 +79,7 @@ class FixtureStoreRecorder {
         var client = new NodeS3Client(node.s3Url())) {
       key = configure(node, client.client());
       writeRound(client.client(), "snapshot");
+      deleteAndRestore(node, client.client(), "restored-snapshot");
       put(client.client(), "spread", "snapshot/striped", 131_073, _ -> {});
       node.terminate();
     }
@@ -89,6 +93,7 @@ class FixtureStoreRecorder {
     try (var node = start(ENCRYPTED, JsonObject.of());
         var client = new NodeS3Client(node.s3Url())) {
       writeRound(client.client(), "log");
+      deleteAndRestore(node, client.client(), "restored-log");
       var rotation = new RotationClient(node);
       assertThat(rotation.confirm(rotation.rotate(store.clusterKey())).code()).isZero();
       rotation.awaitState(state -> assertThat(state.path("old_generations").asInt()).isOne());
@@ -101,6 +106,7 @@ class FixtureStoreRecorder {
       store.writeContents(
           new Contents(
               versions,
+              retained,
               key.required("access_key").asText(),
               key.required("secret_key").asText(),
               FixtureStore.takeInventory(node)));
@@ -202,6 +208,27 @@ class FixtureStoreRecorder {
     put(s3, "versions", "document", 100 + versions.size(), b -> b.objectLockLegalHoldStatus("ON"));
     put(s3, "versions", round + "/hidden", 200, _ -> {});
     s3.deleteObject(b -> b.bucket("versions").key(round + "/hidden"));
+  }
+
+  /// Leaves a revived bucket with a purged, a retained and a shared version. The period does not
+  /// end in the archive, because a recovery starts it again.
+  private void deleteAndRestore(RunningNode node, S3Client s3, String bucket) {
+    cli(node, "buckets add %s --layout 3+2 --soft-delete 30d".formatted(bucket));
+    s3.putObject(b -> b.bucket(bucket).key("purged"), RequestBody.fromString(bucket));
+    s3.deleteObject(b -> b.bucket(bucket).key("purged"));
+    var purge = cli(node, "buckets purge %s --confirm-purge --json".formatted(bucket)).json();
+    assertThat(purge.required("purged_versions").asInt()).isOne();
+
+    put(s3, bucket, "shared", 300, _ -> {});
+    put(s3, bucket, "retained", 301, _ -> {});
+    var time = Instant.now();
+    retained.add(new RetainedVersion(versions.removeLast(), time));
+    // The restore adds a version like this one, which stays retained.
+    retained.add(new RetainedVersion(versions.getLast(), time));
+    s3.deleteObject(b -> b.bucket(bucket).key("shared"));
+    s3.deleteObject(b -> b.bucket(bucket).key("retained"));
+    s3.deleteBucket(b -> b.bucket(bucket));
+    cli(node, "buckets restore %s --to %s --key shared".formatted(bucket, time));
   }
 
   private void put(
