@@ -192,8 +192,8 @@ class PowerLossScenario {
     } else if (choice < 94) {
       objects.put(store, large, new Content(seed, List.of(140_000 + random.nextInt(800_000))));
     } else if (choice < 97) {
-      // Shards of this size are written with direct I/O.
-      objects.put(store, large, new Content(seed, List.of(6_500_000)));
+      // Shards of this size are written with direct I/O, in chunks of both sizes.
+      objects.put(store, large, new Content(seed, List.of(19_500_000)));
     } else {
       objects.multipart(store, large, new Content(seed, List.of(5 << 20, 300_000)));
     }

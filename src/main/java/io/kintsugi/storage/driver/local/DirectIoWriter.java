@@ -19,13 +19,14 @@ import java.nio.file.Path;
 /// in the buffered write or in the flush. Direct I/O is not durable by itself, so [#flush] still
 /// calls fsync.
 final class DirectIoWriter implements StorageDriver.WriteHandle {
-  /// The size of one write. Smaller files gain nothing from this class.
+  /// The size of the smallest write. Smaller files gain nothing from this class.
   static final int CHUNK_BYTES = 1 << 20;
 
   private final LocalFile.SequentialWriter buffered;
   private final FileChannel direct;
   private final Runnable releaseChunk;
   private final ByteBuffer chunk;
+  private final long sizeBytes;
   private long chunkOffset;
   private long bufferedEnd;
   private volatile boolean directFailed;
@@ -33,16 +34,21 @@ final class DirectIoWriter implements StorageDriver.WriteHandle {
 
   /// Takes ownership of all arguments. `direct` must be registered like the buffered channel.
   DirectIoWriter(
-      LocalFile.SequentialWriter buffered, FileChannel direct, StorageDriver.BorrowedBuffer page) {
+      LocalFile.SequentialWriter buffered,
+      FileChannel direct,
+      StorageDriver.BorrowedBuffer page,
+      long sizeBytes) {
     this.buffered = buffered;
     this.direct = direct;
     releaseChunk = page.release();
-    chunk = page.bytes().clear().slice(0, CHUNK_BYTES);
+    chunk = page.bytes().clear().slice(0, 2 * CHUNK_BYTES);
+    this.sizeBytes = sizeBytes;
+    beginChunk();
   }
 
   /// Returns `buffered` itself if direct I/O is not supported or no buffer is available.
-  static StorageDriver.WriteHandle open(LocalFile.SequentialWriter buffered, Path path)
-      throws DriverException {
+  static StorageDriver.WriteHandle open(
+      LocalFile.SequentialWriter buffered, Path path, long sizeBytes) throws DriverException {
     var option = DirectIoReader.DIRECT;
     var page = option == null ? null : OffHeapPool.HUGE_PAGES.tryLease();
     if (page == null) {
@@ -50,7 +56,7 @@ final class DirectIoWriter implements StorageDriver.WriteHandle {
     }
     try {
       var direct = buffered.files().add(buffered.name(), FileChannel.open(path, WRITE, option));
-      return new DirectIoWriter(buffered, direct, page);
+      return new DirectIoWriter(buffered, direct, page, sizeBytes);
     } catch (IOException _) {
       page.release().run();
       return buffered;
@@ -66,22 +72,31 @@ final class DirectIoWriter implements StorageDriver.WriteHandle {
       bytes.position(bytes.position() + length);
       if (!chunk.hasRemaining()) {
         runIo(buffered.name(), this::writeFullChunk);
-        chunkOffset += CHUNK_BYTES;
-        chunk.clear();
+        chunkOffset += chunk.limit();
+        beginChunk();
       }
+    }
+  }
+
+  /// A hard disk loses a revolution whenever it waits for a chunk, so chunks fill the buffer. The
+  /// last one may be half as large, which keeps the rest that passes through the page cache small.
+  private void beginChunk() {
+    chunk.clear();
+    if (sizeBytes - chunkOffset < chunk.capacity()) {
+      chunk.limit(CHUNK_BYTES);
     }
   }
 
   private void writeFullChunk() throws IOException {
     if (!directFailed) {
       try {
-        writeChunk(direct, CHUNK_BYTES);
+        writeChunk(direct, chunk.limit());
         return;
       } catch (IOException _) {
         directFailed = true;
       }
     }
-    writeChunk(buffered.channel(), CHUNK_BYTES);
+    writeChunk(buffered.channel(), chunk.limit());
   }
 
   private void writeChunk(FileChannel channel, int lengthBytes) throws IOException {

@@ -300,7 +300,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
             return buffered;
           }
           try (var file = parent.openCreated(name)) {
-            return DirectIoWriter.open(buffered, file.path());
+            return DirectIoWriter.open(buffered, file.path(), sizeBytes);
           }
         });
   }

@@ -22,9 +22,10 @@ class ContiguousFileWriterTest {
       assertThat(allocatedMib()).isZero();
       file.write(ByteBuffer.allocate(MIB - 4096));
       assertThat(allocatedMib()).isEqualTo(17);
-      assertThat(directory.resolve("shard")).hasSize(MIB);
+      file.write(ByteBuffer.allocate(MIB));
+      assertThat(directory.resolve("shard")).hasSize(2 * MIB);
     }
-    assertThat(allocatedMib()).isEqualTo(1);
+    assertThat(allocatedMib()).isEqualTo(2);
   }
 
   @Test

@@ -27,7 +27,15 @@ class DirectIoWriterTest {
   @TempDir Path directory;
 
   @ParameterizedTest
-  @ValueSource(ints = {CHUNK_BYTES, CHUNK_BYTES + 1, 2 * CHUNK_BYTES - 1, 3 * CHUNK_BYTES + 4096})
+  @ValueSource(
+      ints = {
+        CHUNK_BYTES,
+        CHUNK_BYTES + 1,
+        2 * CHUNK_BYTES - 1,
+        3 * CHUNK_BYTES + 4096,
+        4 * CHUNK_BYTES,
+        5 * CHUNK_BYTES - 1
+      })
   void writesExactContentFromUnalignedPieces(int sizeBytes) throws Exception {
     var content = randomBytes(sizeBytes);
     try (var driver = new LocalDriver(directory);
@@ -41,14 +49,26 @@ class DirectIoWriterTest {
   }
 
   @Test
-  void continuesThroughPageCacheAfterDirectWriteFails() throws Exception {
-    var content = randomBytes(3 * CHUNK_BYTES + 7);
+  void writesDoubleChunksUntilLessRemains() throws Exception {
     var buffered = create();
     var direct = FileChannel.open(directory.resolve("shard"), WRITE);
-    try (var file = new DirectIoWriter(buffered, direct, page())) {
-      file.write(ByteBuffer.wrap(content, 0, CHUNK_BYTES + 5));
+    try (var file = new DirectIoWriter(buffered, direct, page(), 5L * CHUNK_BYTES + 7)) {
+      for (long writtenChunks : new long[] {0, 2, 2, 4, 5}) {
+        file.write(ByteBuffer.allocate(CHUNK_BYTES));
+        assertThat(directory.resolve("shard")).hasSize(writtenChunks * CHUNK_BYTES);
+      }
+    }
+  }
+
+  @Test
+  void continuesThroughPageCacheAfterDirectWriteFails() throws Exception {
+    var content = randomBytes(5 * CHUNK_BYTES + 7);
+    var buffered = create();
+    var direct = FileChannel.open(directory.resolve("shard"), WRITE);
+    try (var file = new DirectIoWriter(buffered, direct, page(), content.length)) {
+      file.write(ByteBuffer.wrap(content, 0, 2 * CHUNK_BYTES + 5));
       direct.close();
-      file.write(ByteBuffer.wrap(content).position(CHUNK_BYTES + 5));
+      file.write(ByteBuffer.wrap(content).position(2 * CHUNK_BYTES + 5));
       file.flush();
     }
     assertThat(directory.resolve("shard")).hasBinaryContent(content);
@@ -58,7 +78,7 @@ class DirectIoWriterTest {
   void failsIfBufferedWriteFailsToo() throws Exception {
     var buffered = create();
     var direct = FileChannel.open(directory.resolve("shard"), WRITE);
-    try (var file = new DirectIoWriter(buffered, direct, page())) {
+    try (var file = new DirectIoWriter(buffered, direct, page(), CHUNK_BYTES)) {
       direct.close();
       buffered.close();
       assertThatThrownBy(() -> file.write(ByteBuffer.allocate(CHUNK_BYTES)))
@@ -69,7 +89,8 @@ class DirectIoWriterTest {
   @Test
   void usesBufferedWriterIfDirectOpenFails() throws Exception {
     try (var buffered = create()) {
-      assertThat(DirectIoWriter.open(buffered, directory.resolve("missing"))).isSameAs(buffered);
+      assertThat(DirectIoWriter.open(buffered, directory.resolve("missing"), CHUNK_BYTES))
+          .isSameAs(buffered);
     }
   }
 
@@ -78,7 +99,7 @@ class DirectIoWriterTest {
     var buffered = create();
     var direct = FileChannel.open(directory.resolve("shard"), WRITE);
     var page = page();
-    var file = new DirectIoWriter(buffered, direct, page);
+    var file = new DirectIoWriter(buffered, direct, page, CHUNK_BYTES);
     file.close();
     file.close();
 
@@ -98,7 +119,7 @@ class DirectIoWriterTest {
 
   private StorageDriver.BorrowedBuffer page() {
     return new StorageDriver.BorrowedBuffer(
-        ByteBuffer.allocate(CHUNK_BYTES), releases::incrementAndGet);
+        ByteBuffer.allocate(HugePages.BYTES), releases::incrementAndGet);
   }
 
   private static byte[] randomBytes(int lengthBytes) {
