@@ -2,6 +2,6 @@ apiVersion: v2
 name: kintsugi
 description: Self-healing S3-compatible object storage
 type: application
-version: 1.0.0-rc.3-SNAPSHOT
-appVersion: 1.0.0-rc.3-SNAPSHOT
+version: 1.0.0-rc.3
+appVersion: 1.0.0-rc.3
 kubeVersion: ">=1.27.0-0"
