@@ -28,11 +28,11 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 class FullDiskIT {
   private static final int DISKS = 8;
   private static final int SPARE_DISK = DISKS + 1;
-  private static final long DISK_BYTES = 16 << 20;
+  private static final long DISK_BYTES = 24 << 20;
   private static final long RESERVE_BYTES = 1 << 20;
 
   /// Half of it fills the first direct write of each shard, so that data reaches the disks.
-  private static final int LARGE_BYTES = 14_000_000;
+  private static final int LARGE_BYTES = 28_000_000;
 
   private static final int SMALL_BYTES = 2_000_000;
 
