@@ -5,7 +5,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>io.kintsugi</groupId>
   <artifactId>kintsugi</artifactId>
-  <version>1.0.0-rc.3</version>
+  <version>1.0.0-rc.4-SNAPSHOT</version>
   <name>Kintsugi</name>
   <description>Self-healing object storage over the disks, shares and buckets that people already have</description>
 

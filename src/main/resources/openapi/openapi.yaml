@@ -15,7 +15,7 @@ openapi: "3.1.0"
 
 info:
   title: Kintsugi
-  version: "1.0.0-rc.3"
+  version: "1.0.0-rc.4-SNAPSHOT"
   description: >-
     Administration API of Kintsugi, a self-healing object store. Unknown fields and query parameters
     are rejected. The x-permission of an operation names the permission that it requires.
