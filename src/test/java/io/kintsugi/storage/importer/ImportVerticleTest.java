@@ -14,6 +14,8 @@ import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.storage.importer.source.SourceConnector;
+import io.kintsugi.storage.importer.source.SourceVersion;
 import io.kintsugi.testing.FakeLeases;
 import io.kintsugi.testing.ScriptedS3Source;
 import io.kintsugi.testing.TestVerticles;

@@ -1,0 +1,298 @@
+package io.kintsugi.storage.importer.pass;
+
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.common.capacity.BucketLayout;
+import io.kintsugi.common.capacity.PoolCapacity;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
+import io.kintsugi.contract.importer.CatalogImportContract;
+import io.kintsugi.contract.importer.CatalogImportContract.BucketClaim;
+import io.kintsugi.contract.importer.CatalogImportContract.ListBucketClaims;
+import io.kintsugi.contract.importer.CatalogImportContract.SaveBucketClaim;
+import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.kintsugi.contract.importer.ImportContract.ImportStep;
+import io.kintsugi.contract.importer.ImportContract.PassReport;
+import io.kintsugi.contract.importer.ImportContract.SourceCredentials;
+import io.kintsugi.contract.importer.ImportContract.SourceTotals;
+import io.kintsugi.contract.origin.OriginCapacityContract;
+import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RetryPolicy;
+import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.storage.importer.copy.BucketContext;
+import io.kintsugi.storage.importer.copy.BucketWalker;
+import io.kintsugi.storage.importer.copy.DeletionGuard;
+import io.kintsugi.storage.importer.copy.DeletionPolicy;
+import io.kintsugi.storage.importer.copy.PassContext;
+import io.kintsugi.storage.importer.source.HistoryAssembler;
+import io.kintsugi.storage.importer.source.ImportFailures;
+import io.kintsugi.storage.importer.source.SourceBucket;
+import io.kintsugi.storage.importer.source.SourceConnector;
+import io.vertx.core.Future;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.LongSummaryStatistics;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/// One attempt at a pass over all buckets of an import, from its last checkpoint.
+final class ImportPass {
+  private final PassContext pass;
+  private final SourceConnector connector;
+  private final PassReport start;
+  private Map<String, String> identities = Map.of();
+  private @Nullable SourceCredentials decrypted;
+  private boolean ended;
+
+  ImportPass(PassContext pass, SourceConnector connector) {
+    this.pass = pass;
+    this.connector = connector;
+    start = pass.tally().checkpoint();
+  }
+
+  /// @param configuredKey the access key of this node's configuration
+  Future<PassReport> run(String configuredKey) {
+    var source = pass.row().source();
+    return listBuckets()
+        .compose(names -> {
+          var credentials = credentials();
+          var minio = new MinioSource(pass, connector.openServer(source, credentials));
+          pass.tally().setBucketsTotal(names.size());
+          if (start.totals() == null) {
+            countVersions(names);
+          }
+          var first = requireNonNullElse(start.bucket(), "");
+          var remaining =
+              IntStream.range(0, names.size())
+                  .filter(i -> names.get(i).compareTo(first) >= 0)
+                  .boxed()
+                  .toList();
+          return measurePool()
+              .compose(_ ->
+                  SequentialFutures.forEach(remaining, i -> visitBucket(names.get(i), i, minio)))
+              .compose(_ -> noteVanishedBuckets(Set.copyOf(names)))
+              .compose(_ -> {
+                if (minio.isDetected() && !pass.writes()) {
+                  noteHiddenObjects();
+                }
+                return minio
+                    .reviewUsers(
+                        names,
+                        credentials.accessKey(),
+                        credentials.accessKey().equals(configuredKey))
+                    .mapEmpty();
+              })
+              .andThen(_ -> minio.close());
+        })
+        .andThen(_ -> ended = true)
+        .map(_ -> pass.tally().end(pass.env().clock().instant()));
+  }
+
+  /// Named buckets are imported even if the source reveals no identities.
+  private Future<List<String>> listBuckets() {
+    var named = pass.row().source().buckets();
+    return (named.isEmpty()
+            ? pass.retry(this::listIdentities)
+            : listIdentities().otherwise(Map.of()))
+        .map(found -> {
+          identities = found;
+          return List.copyOf(new TreeSet<>(named.isEmpty() ? found.keySet() : named));
+        });
+  }
+
+  private Future<Map<String, String>> listIdentities() {
+    return Future.succeededFuture(pass.row())
+        .compose(row -> connector.listIdentities(pass.env(), row.source(), credentials()));
+  }
+
+  private Future<String> readIdentity(String name) {
+    return pass.retry(this::listIdentities)
+        .map(found -> found.getOrDefault(name, ""))
+        .recover(cause ->
+            SourceBucket.hasStatus(cause, 400, 403, 404, 405, 501)
+                ? Future.succeededFuture("")
+                : Future.failedFuture(cause));
+  }
+
+  /// No pass can tell whether any have been written since the search.
+  private void noteHiddenObjects() {
+    var found = pass.row().hiddenKeys();
+    var search =
+        found == null
+            ? "were not looked for"
+            : "were last looked for at "
+                + found.searched().truncatedTo(ChronoUnit.SECONDS)
+                + ", so newer ones are missing";
+    pass.tally()
+        .report(
+            ImportIssueCode.HIDDEN,
+            "",
+            null,
+            null,
+            "Objects that MinIO serves but does not list, such as a/b beside a, "
+                + search
+                + ". Run `kintsugi import hidden` after the last write.");
+  }
+
+  private SourceBucket open(String name) {
+    return connector.open(pass.env(), pass.row().source(), credentials(), name);
+  }
+
+  /// Decrypts only once, because a pass can outlast the retirement of the key.
+  private SourceCredentials credentials() {
+    decrypted = decrypted == null ? connector.decrypt(pass.row()) : decrypted;
+    return decrypted;
+  }
+
+  /// Lists all buckets beside the first pass, so that it can tell its progress. The pass itself
+  /// reports what cannot be listed.
+  private void countVersions(List<String> names) {
+    var sizes = new LongSummaryStatistics();
+    SequentialFutures.forEach(
+            names,
+            name ->
+                Future.succeededFuture(name)
+                    .map(this::open)
+                    .compose(bucket -> {
+                      var assembler = new HistoryAssembler("");
+                      var next = new AtomicReference<@Nullable Map<String, String>>();
+                      return SequentialFutures.repeat(() ->
+                              ended
+                                  ? Future.succeededFuture(false)
+                                  : pass.retry(() -> bucket.listPage("", next.get()))
+                                      .map(page -> {
+                                        assembler
+                                            .add(page)
+                                            .forEach(history ->
+                                                history
+                                                    .versions()
+                                                    .forEach(version ->
+                                                        sizes.accept(version.sizeBytes())));
+                                        next.set(page.next());
+                                        return page.next() != null;
+                                      }))
+                          .andThen(_ -> bucket.close());
+                    })
+                    .otherwiseEmpty())
+        .onSuccess(_ -> pass.tally().setTotals(new SourceTotals(sizes.getCount(), sizes.getSum())));
+  }
+
+  private Future<?> measurePool() {
+    if (pass.kind() != ImportStep.DRY_RUN) {
+      return Future.succeededFuture();
+    }
+    return pass.request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace())
+        .onSuccess(space -> {
+          var pool = new PoolCapacity(space);
+          var layout = pool.defaultLayout();
+          double freeBytes =
+              pool.free(new BucketLayout(layout, BucketLayout.Kind.DEGRADE)).usableBytes()
+                  / layout.k()
+                  * (layout.k() + layout.m());
+          pass.tally()
+              .estimateSpace(
+                  layout, Double.isFinite(freeBytes) ? Long.valueOf((long) freeBytes) : null);
+        });
+  }
+
+  private Future<?> visitBucket(String name, int bucketsDone, MinioSource minio) {
+    var afterKey = name.equals(start.bucket()) ? start.afterKey() : null;
+    return pass.advance(bucketsDone, name, afterKey)
+        .compose(_ -> {
+          var source = open(name);
+          var identity = identities.getOrDefault(name, "");
+          var guard =
+              new DeletionGuard(pass, name, identity, () -> readIdentity(name), afterKey != null);
+          var preparation = new BucketPreparation(pass, name, source, minio, guard);
+          var visited =
+              preparation
+                  .run(afterKey == null)
+                  .compose(bucket -> walk(bucket, bucketsDone, afterKey, minio.isDetected()))
+                  .compose(_ -> preparation.settleLifecycle().mapEmpty())
+                  .compose(_ -> preparation.saveClaim())
+                  .compose(_ -> preparation.applyQuota().mapEmpty());
+          return pass.stoppable(visited, source::close).andThen(_ -> source.close());
+        })
+        .recover(cause -> {
+          var failure = KintsugiException.from(cause);
+          var code =
+              failure.is(FailureCode.NOT_FOUND) && failure.is(FailureReason.BUCKET)
+                  ? ImportIssueCode.CONFLICT
+                  : ImportFailures.issueOf(failure);
+          if (code == null || RetryPolicy.isRetryable(failure)) {
+            return Future.failedFuture(cause);
+          }
+          return (SourceBucket.hasStatus(cause, 404)
+                  ? listOwnClaims(name)
+                  : Future.succeededFuture(List.<BucketClaim>of()))
+              .compose(claims -> {
+                if (!claims.isEmpty()) {
+                  return reportVanished(claims.getFirst()).mapEmpty();
+                }
+                pass.tally().report(code, name, null, null, failure.text());
+                return Future.succeededFuture();
+              });
+        });
+  }
+
+  private Future<Void> walk(
+      BucketContext bucket, int bucketsDone, @Nullable String afterKey, boolean hidesKeys) {
+    return new BucketWalker(bucket, bucketsDone, requireNonNullElse(afterKey, ""), hidesKeys)
+        .run()
+        .compose(_ ->
+            pass.writes()
+                ? bucket
+                    .guard()
+                    .settle(bucket, new BucketWalker(bucket, bucketsDone, "", hidesKeys))
+                : Future.succeededFuture());
+  }
+
+  private Future<List<BucketClaim>> listOwnClaims(@Nullable String bucket) {
+    var id = pass.row().id();
+    return pass.request(CatalogImportContract.LIST_BUCKET_CLAIMS, new ListBucketClaims(bucket))
+        .map(found -> found.claims().stream().filter(each -> each.importId().equals(id)).toList());
+  }
+
+  private Future<Void> noteVanishedBuckets(Set<String> names) {
+    return listOwnClaims(null)
+        .compose(claims ->
+            SequentialFutures.forEach(
+                claims.stream().filter(claim -> !names.contains(claim.bucket())).toList(),
+                this::reportVanished));
+  }
+
+  /// A claim outlives its bucket, and one that is gone on both sides is no difference.
+  private Future<?> reportVanished(BucketClaim claim) {
+    var name = claim.bucket();
+    var policy = DeletionPolicy.of(claim.settings()).afterVanishing();
+    pass.tally().clearHold(name);
+    if (policy.hold() != null && policy.hold().deletes() != null) {
+      return Future.succeededFuture();
+    }
+    var message =
+        "%s It was kept here, without imported lifecycle rules. Restore it, delete it here, or run `kintsugi import sync %s --keep-copies %s`."
+            .formatted(DeletionPolicy.HoldReason.VANISHED.describe(), pass.row().id(), name);
+    var code = pass.kind().compares() ? ImportIssueCode.DIFFERENT : ImportIssueCode.CONFLICT;
+    return pass.request(CatalogContract.GET_BUCKET, new GetBucket(name))
+        .compose(_ -> BucketPreparation.removeImportedLifecycle(pass, claim))
+        .compose(withoutRules -> {
+          pass.tally().recordHold(name, 0);
+          pass.tally().report(code, name, null, null, message);
+          var next = new SaveBucketClaim(policy.storeIn(withoutRules), pass.env().epoch());
+          return next.claim().equals(claim)
+              ? Future.succeededFuture()
+              : pass.request(CatalogImportContract.SAVE_BUCKET_CLAIM, next).mapEmpty();
+        })
+        .recover(cause ->
+            ImportFailures.isMissing(cause)
+                ? Future.succeededFuture()
+                : Future.failedFuture(cause));
+  }
+}

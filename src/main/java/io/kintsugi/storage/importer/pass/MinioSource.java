@@ -1,0 +1,234 @@
+package io.kintsugi.storage.importer.pass;
+
+import static java.util.Objects.requireNonNullElse;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kintsugi.common.s3client.S3ClientRequest;
+import io.kintsugi.common.s3client.S3HttpClient;
+import io.kintsugi.contract.access.AccessContract.Creator;
+import io.kintsugi.contract.access.AccessSyntax;
+import io.kintsugi.contract.access.IamImportContract;
+import io.kintsugi.contract.access.IamImportContract.IamImportReport;
+import io.kintsugi.contract.access.IamImportContract.IamItem;
+import io.kintsugi.contract.access.IamImportContract.IamItemKind;
+import io.kintsugi.contract.access.IamImportContract.IamItemOutcome;
+import io.kintsugi.contract.access.IamImportContract.ImportIam;
+import io.kintsugi.contract.access.IamImportContract.SourceLimits;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
+import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RetryPolicy;
+import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.storage.importer.copy.PassContext;
+import io.kintsugi.storage.importer.source.ImportFailures;
+import io.kintsugi.storage.importer.source.SourceClient;
+import io.vertx.core.Future;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.json.jackson.DatabindCodec;
+import java.io.IOException;
+import java.util.Base64;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.BiFunction;
+import java.util.stream.Collectors;
+import java.util.stream.Gatherers;
+import org.jspecify.annotations.Nullable;
+
+/// Reads what only MinIO's admin API tells: quotas and users. Kintsugi answers the former too.
+final class MinioSource {
+  private static final String PATH = "minio/admin/v3/";
+  private static final int MAX_ARCHIVE_BYTES = 4 << 20;
+  private static final int MAX_POLICY_CHARS = 4 << 20;
+
+  /// Keeps a list within the length of a note.
+  private static final int MAX_LISTED_CHARS = 400;
+
+  private final PassContext pass;
+  private final SourceClient server;
+  private final Map<String, String> policies = new HashMap<>();
+  private boolean detected;
+  private long policyChars;
+
+  MinioSource(PassContext pass, SourceClient server) {
+    this.pass = pass;
+    this.server = server;
+  }
+
+  /// Returns whether the source has turned out to be MinIO.
+  boolean isDetected() {
+    return detected;
+  }
+
+  /// Returns the bucket's limit in bytes, an empty text if it has none, or nothing if the key may
+  /// not read it. Other servers are not asked, since the path would name a stranger's bucket.
+  ///
+  /// @param product the response's `Server` header, which a proxy may have replaced
+  /// @param ignoresAcls whether the source lacks public access blocks, as MinIO does
+  Future<Optional<String>> readQuota(String bucket, String product, boolean ignoresAcls) {
+    detected |= product.startsWith("MinIO");
+    if (!detected && !ignoresAcls && !product.startsWith("Kintsugi")) {
+      return Future.succeededFuture(Optional.of(""));
+    }
+    var request = S3ClientRequest.get(PATH + "get-bucket-quota").withQuery("bucket", bucket);
+    return pass.retry(() ->
+        server
+            .send(request, S3HttpClient.MAX_RESPONSE_BYTES)
+            .map(response -> {
+              var json = parseOrNull(response.body());
+              detected |= ignoresAcls && json != null && (json.has("quota") || json.has("Code"));
+              if (json != null && response.status() >= 500) {
+                throw server.toFailure(response);
+              }
+              if (json == null || (!response.isSuccess() && !response.isNotFound())) {
+                return json != null || detected ? Optional.<String>empty() : Optional.of("");
+              }
+              long bytes = Math.max(json.path("quota").asLong(), json.path("size").asLong());
+              return Optional.of(bytes > 0 ? Long.toString(bytes) : "");
+            }));
+  }
+
+  private static @Nullable JsonNode parseOrNull(Buffer body) {
+    try {
+      return DatabindCodec.mapper().readTree(body.getBytes()) instanceof ObjectNode json
+          ? json
+          : null;
+    } catch (IOException _) {
+      return null;
+    }
+  }
+
+  /// Remembers the policy that a bucket has, or that a dry run would give to it.
+  void expectPolicy(String bucket, String policy) {
+    policyChars += policy.length();
+    if (policyChars <= MAX_POLICY_CHARS) {
+      policies.put(bucket, policy);
+    } else {
+      note("The bucket policies are too large together, so rights were compared without some.");
+    }
+  }
+
+  /// Imports the users if that is wanted. Any other pass lists how their rights differ here.
+  ///
+  /// @param sourceKey the import's access key, which is usually that of the root user
+  /// @param knownHere whether that key is this node's configured one
+  Future<?> reviewUsers(List<String> buckets, String sourceKey, boolean knownHere) {
+    boolean wanted = pass.row().source().users();
+    if (wanted && !detected && !buckets.isEmpty()) {
+      note("No users were imported, because the source is not MinIO.");
+      return Future.succeededFuture();
+    }
+    if (!wanted && (!detected || pass.writes())) {
+      return Future.succeededFuture();
+    }
+    var export = S3ClientRequest.get(PATH + "export-iam");
+    return SequentialFutures.forEach(pass.kind().compares() ? buckets : List.of(), this::loadPolicy)
+        .compose(_ ->
+            pass.retry(() -> server.send(export, MAX_ARCHIVE_BYTES).map(server::requireSuccess)))
+        .compose(response -> importArchive(response.body(), buckets, sourceKey))
+        .onSuccess(report -> {
+          if (!knownHere
+              && !pass.writes()
+              && report.items().stream().noneMatch(item -> item.name().equals(sourceKey))) {
+            note(
+                "MinIO's root user cannot sign requests here. To keep it, set KINTSUGI_S3_ACCESS_KEY and KINTSUGI_S3_SECRET_KEY to its credentials.");
+          }
+          report.items().forEach(item -> report(item, wanted));
+          var keys = requireNonNullElse(report.keysOfSource(), List.<String>of());
+          int longest = keys.stream().mapToInt(String::length).max().orElse(0);
+          keys.stream()
+              .gather(Gatherers.windowFixed(MAX_LISTED_CHARS / (longest + 2)))
+              .forEach(some ->
+                  note("Keys that this source has created here: " + String.join(", ", some)));
+        })
+        .recover(cause -> {
+          var failure = KintsugiException.from(cause);
+          if (ImportFailures.issueOf(failure) == null || RetryPolicy.isRetryable(failure)) {
+            return Future.failedFuture(cause);
+          }
+          pass.tally()
+              .report(
+                  wanted ? ImportIssueCode.UNREADABLE : ImportIssueCode.RIGHTS,
+                  "",
+                  null,
+                  null,
+                  "The users were neither imported nor compared, which needs the key of MinIO's root user. "
+                      + failure.text());
+          return Future.succeededFuture();
+        });
+  }
+
+  /// `--users` consents to the users that the source has at the start, for the imported buckets.
+  private Future<IamImportReport> importArchive(
+      Buffer zip, List<String> buckets, String sourceKey) {
+    var archive = Base64.getEncoder().encodeToString(zip.getBytes());
+    var source = pass.row().source();
+    var creator = new Creator(Principal.ADMIN_USER, "import:" + source.endpoint(), null);
+    BiFunction<Boolean, SourceLimits, Future<IamImportReport>> run =
+        (dryRun, limits) ->
+            pass.request(
+                IamImportContract.IMPORT_IAM,
+                new ImportIam(
+                    archive, sourceKey, dryRun, pass.writes() ? null : policies, creator, limits));
+    boolean first = pass.row().pass() == 1;
+    return run.apply(true, new SourceLimits(first || !source.users(), List.of(), List.of()))
+        .compose(report -> {
+          if (!source.users()
+              || report.items().stream()
+                  .noneMatch(item -> item.outcome() == IamItemOutcome.CREATED)) {
+            return Future.succeededFuture(report);
+          }
+          var users =
+              report.items().stream()
+                  .filter(item -> item.kind() == IamItemKind.USER)
+                  .map(item -> AccessSyntax.toUserName(item.name()))
+                  .collect(Collectors.toSet());
+          return new SourceLimitsReader(pass)
+              .read(buckets, users)
+              .compose(limits -> run.apply(!pass.writes(), limits));
+        });
+  }
+
+  private Future<?> loadPolicy(String bucket) {
+    return pass.request(
+            CatalogAttributeContract.GET_BUCKET_DOCUMENTS,
+            new GetBucketDocuments(bucket, List.of(BucketDocumentKind.POLICY)))
+        .onSuccess(stored ->
+            Optional.ofNullable(stored.documents().get(BucketDocumentKind.POLICY))
+                .ifPresent(policy -> expectPolicy(bucket, policy)))
+        .recover(cause ->
+            ImportFailures.isMissing(cause)
+                ? Future.succeededFuture()
+                : Future.failedFuture(cause));
+  }
+
+  /// Policies and groups matter only through the users who have them.
+  private void report(IamItem item, boolean wanted) {
+    if (item.kind() == IamItemKind.POLICY || item.kind() == IamItemKind.GROUP) {
+      return;
+    }
+    var subject = item.kind().label() + " " + item.name() + ": ";
+    if (item.outcome() == IamItemOutcome.SKIPPED) {
+      note(subject + "It is not as in MinIO. " + String.join(" ", item.notes()));
+    } else if (item.outcome() == IamItemOutcome.CREATED && !(wanted && !pass.kind().compares())) {
+      note(
+          subject
+              + "It does not exist here, and loses all rights. Import with --users, or run `kintsugi import iam`.");
+    } else if (!pass.writes()) {
+      item.notes().forEach(text -> note(subject + text));
+    }
+  }
+
+  private void note(String message) {
+    pass.tally().report(ImportIssueCode.RIGHTS, "", null, null, message);
+  }
+
+  void close() {
+    server.close();
+  }
+}

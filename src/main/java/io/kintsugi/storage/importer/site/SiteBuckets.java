@@ -1,0 +1,155 @@
+package io.kintsugi.storage.importer.site;
+
+import static io.kintsugi.core.Arguments.require;
+
+import io.kintsugi.common.authorization.BucketAcl;
+import io.kintsugi.common.authorization.BucketPolicyParser;
+import io.kintsugi.common.journal.StoredPolicyCodec;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
+import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.kintsugi.contract.importer.SiteBucketContract;
+import io.kintsugi.contract.importer.SiteBucketContract.AppliedBucket;
+import io.kintsugi.contract.importer.SiteBucketContract.ApplySiteBucket;
+import io.kintsugi.contract.importer.SiteBucketContract.ExportSiteBuckets;
+import io.kintsugi.contract.importer.SiteBucketContract.ListReplicaBuckets;
+import io.kintsugi.contract.importer.SiteBucketContract.ReplicaBuckets;
+import io.kintsugi.contract.importer.SiteBucketContract.SiteBucket;
+import io.kintsugi.contract.importer.SiteBucketContract.SiteBucketPage;
+import io.kintsugi.contract.model.bucket.BucketTags;
+import io.kintsugi.contract.object.CorsContract;
+import io.kintsugi.contract.object.CorsContract.CorsDocument;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.UntrustedText;
+import io.kintsugi.storage.importer.source.ImportFailures;
+import io.vertx.core.Future;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Map;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/// Checks the bucket settings that a primary sends, and has the catalog apply them.
+///
+/// @param softDelete the least period of a bucket when it becomes a replica
+/// @param identities whether the users are replicated too
+record SiteBuckets(RuntimeEnvironment env, Duration softDelete, boolean identities) {
+  private static final Pattern NAME = Pattern.compile("[a-z0-9][a-z0-9.-]{2,62}");
+  private static final Pattern USER =
+      Pattern.compile(Principal.USER_NAME_SYNTAX + "|" + Principal.EXTERNAL_NAME_SYNTAX);
+
+  /// Throws [IllegalArgumentException] unless the page is in order and advances the listing.
+  static void requireValid(ExportSiteBuckets request, SiteBucketPage page) {
+    int size = Math.max(page.buckets().size(), page.trees().size());
+    require(size <= SiteBucketContract.MAX_PAGE_BUCKETS, "too many buckets");
+    require(page.trees().stream().allMatch(NAME.asMatchPredicate()), "invalid name of a tree");
+    var last = request.after();
+    for (var bucket : page.buckets()) {
+      require(NAME.matcher(bucket.name()).matches(), "invalid name of a bucket");
+      require(bucket.name().compareTo(last) > 0, "buckets out of order");
+      last = bucket.name();
+      require(request.names().isEmpty() || request.names().contains(last), "another bucket");
+    }
+    boolean advances = !page.buckets().isEmpty() && last.equals(page.next());
+    require(page.next() == null || advances, "the list of buckets does not advance");
+  }
+
+  /// Creates or updates a replica bucket. Fails with an issue if that bucket must be skipped.
+  Future<AppliedBucket> apply(SiteBucket bucket) {
+    var owner = identities ? bucket.owner() : null;
+    return env.compute(() -> new ApplySiteBucket(validate(bucket), softDelete.toSeconds(), owner))
+        .compose(request -> checkCors(bucket.documents().get(BucketDocumentKind.CORS)).map(request))
+        .compose(request -> env.bus().request(SiteBucketContract.APPLY_SITE_BUCKET, request))
+        .recover(cause -> {
+          var failure = KintsugiException.from(cause);
+          return Future.failedFuture(
+              failure.is(FailureCode.CONFLICT) || failure.is(FailureCode.QUOTA_EXCEEDED)
+                  ? ImportFailures.issue(ImportIssueCode.CONFLICT, failure.text())
+                  : cause);
+        });
+  }
+
+  private Future<?> checkCors(@Nullable String text) {
+    return text == null
+        ? Future.succeededFuture()
+        : env.bus().request(CorsContract.DECODE_CORS, new CorsDocument(text));
+  }
+
+  private static SiteBucket validate(SiteBucket bucket) {
+    try {
+      var quota = bucket.quota();
+      require(bucket.identity() > 0, "identity");
+      require(quota.maxBytes() == null || quota.maxBytes() > 0, "quota");
+      require(quota.maxObjects() == null || quota.maxObjects() > 0, "quota");
+      require(bucket.owner() == null || USER.matcher(bucket.owner()).matches(), "owner");
+      require(!bucket.hasObjectLock() || "Enabled".equals(bucket.versioning()), "versioning");
+      bucket.documents().forEach((kind, text) -> requireReadable(bucket.name(), kind, text));
+      return bucket;
+    } catch (RuntimeException e) {
+      var reason = UntrustedText.sanitize(String.valueOf(e.getMessage()));
+      throw ImportFailures.issue(ImportIssueCode.REFUSED, "Its settings are invalid: " + reason);
+    }
+  }
+
+  /// A document that a gateway cannot read would make the bucket's objects unreadable too.
+  private static void requireReadable(String bucket, BucketDocumentKind kind, String text) {
+    int maxBytes =
+        switch (kind) {
+          case LIFECYCLE -> 2 << 20;
+          case POLICY, ACL, CORS, TAGGING -> 256 << 10;
+          default -> CatalogAttributeContract.MAX_SHORT_BYTES;
+        };
+    require(text.getBytes(StandardCharsets.UTF_8).length <= maxBytes, kind.storedName());
+    switch (kind) {
+      case POLICY -> BucketPolicyParser.parse(bucket, text);
+      case ACL -> require(USER.matcher(BucketAcl.decode(text).owner()).matches(), "acl");
+      case ENCRYPTION -> require(text.matches("AES256( [a-z-]+){0,8}"), "encryption");
+      case TAGGING -> BucketTags.decode(text);
+      case OBJECT_LOCK -> {
+        var period = StoredPolicyCodec.decodeObjectLock(text).defaultRetention();
+        long days = period == null ? 1 : period.days() + 365L * period.years();
+        require(days > 0 && days <= 36_500, "default retention");
+      }
+      case LIFECYCLE -> StoredPolicyCodec.decodeRetentionPolicy(text);
+      default -> {}
+    }
+  }
+
+  /// Returns the [ReplicaBuckets#identities] of one replica bucket, or of all.
+  Future<Map<String, Long>> list(@Nullable String name) {
+    return env.bus()
+        .request(SiteBucketContract.LIST_REPLICA_BUCKETS, new ListReplicaBuckets(name))
+        .map(ReplicaBuckets::identities);
+  }
+
+  /// Gives soft delete to an adopted bucket that the primary lacks, which is never applied.
+  Future<?> protect(String name) {
+    var update = UpdateBucket.ofSoftDelete(name, softDelete.toSeconds(), false);
+    return env.bus()
+        .request(CatalogContract.GET_BUCKET, new GetBucket(name))
+        .compose(bucket ->
+            bucket.softDeleteSeconds() < softDelete.toSeconds()
+                ? env.bus().request(CatalogContract.UPDATE_BUCKET, update)
+                : Future.succeededFuture(bucket));
+  }
+
+  /// Deletes a replica bucket that the primary lacks. Returns false if it still has versions.
+  Future<Boolean> removeIfEmpty(String name) {
+    return env.bus()
+        .request(SiteBucketContract.DELETE_REPLICA_BUCKET, new DeleteBucket(name))
+        .map(true)
+        .recover(cause ->
+            ImportFailures.isMissing(cause)
+                    || KintsugiException.from(cause).is(FailureReason.BUCKET_NOT_EMPTY)
+                ? Future.succeededFuture(ImportFailures.isMissing(cause))
+                : Future.failedFuture(cause));
+  }
+}

@@ -1,0 +1,393 @@
+package io.kintsugi.storage.importer.site;
+
+import static io.kintsugi.contract.importer.ReplicationContract.SiteRole.DEMOTED;
+import static io.kintsugi.contract.importer.ReplicationContract.SiteRole.NONE;
+import static io.kintsugi.contract.importer.ReplicationContract.SiteRole.PRIMARY;
+import static io.kintsugi.contract.importer.ReplicationContract.SiteRole.PROMOTING;
+import static io.kintsugi.contract.importer.ReplicationContract.SiteRole.REPLICA;
+import static java.util.Objects.requireNonNull;
+
+import io.kintsugi.common.lease.LeaseTerm;
+import io.kintsugi.contract.access.SiteAccessContract;
+import io.kintsugi.contract.access.SiteAccessContract.IssueSiteKey;
+import io.kintsugi.contract.access.SiteAccessContract.RevokeSiteKey;
+import io.kintsugi.contract.importer.ImportContract.ImportPace;
+import io.kintsugi.contract.importer.ImportContract.SourceCredentials;
+import io.kintsugi.contract.importer.ReplicationContract;
+import io.kintsugi.contract.importer.ReplicationContract.ControlSite;
+import io.kintsugi.contract.importer.ReplicationContract.InviteSite;
+import io.kintsugi.contract.importer.ReplicationContract.IssuedInvitation;
+import io.kintsugi.contract.importer.ReplicationContract.JoinSite;
+import io.kintsugi.contract.importer.ReplicationContract.PromoteSite;
+import io.kintsugi.contract.importer.ReplicationContract.SiteAction;
+import io.kintsugi.contract.importer.ReplicationContract.SiteAddress;
+import io.kintsugi.contract.importer.ReplicationContract.SiteOptions;
+import io.kintsugi.contract.importer.ReplicationContract.SiteProblemCode;
+import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
+import io.kintsugi.contract.importer.ReplicationContract.SiteRow;
+import io.kintsugi.contract.importer.ReplicationContract.SiteStatus;
+import io.kintsugi.contract.importer.SiteFeedContract;
+import io.kintsugi.contract.importer.SiteFeedContract.CursorState;
+import io.kintsugi.contract.importer.SiteFeedContract.FeedCursor;
+import io.kintsugi.contract.importer.SiteFeedContract.Handover;
+import io.kintsugi.contract.importer.SiteFeedContract.PollChanges;
+import io.kintsugi.contract.importer.SiteFeedContract.ReadSiteChanges;
+import io.kintsugi.contract.importer.SiteFeedContract.ReplicaReport;
+import io.kintsugi.contract.importer.SiteFeedContract.SiteChanges;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.storage.importer.pass.ImportRequestHandler;
+import io.kintsugi.storage.importer.source.SourceConnector;
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.TreeSet;
+import java.util.UUID;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/// Changes the role of this site, as its operator or a handover requests.
+///
+/// A planned switch from A to B has four journaled steps: A is demoted, B is promoting, A is a
+/// replica, B is the primary. B stores its handover request in the second step and repeats it until
+/// A accepts or refuses, also after a crash. So at most one site is writable at any time.
+public final class SiteCoordinator {
+  private static final Duration CATCH_UP_LIMIT = Duration.ofMinutes(1);
+
+  /// Longer than a gateway caches a revoked key.
+  private static final Duration REVOCATION_DELAY = Duration.ofSeconds(2);
+
+  private final LeaseTerm term;
+  private final MessageBus bus;
+  private final SourceConnector connector;
+  private final SiteSupervisor site;
+  private final String region;
+  private final Function<SiteAddress, Future<SiteAddress>> withOwnCertificate;
+
+  public SiteCoordinator(
+      LeaseTerm term,
+      SourceConnector connector,
+      KeyRing keys,
+      String region,
+      Function<SiteAddress, Future<SiteAddress>> withOwnCertificate) {
+    this.term = term;
+    this.connector = connector;
+    this.region = region;
+    this.withOwnCertificate = withOwnCertificate;
+    bus = term.bus();
+    site = new SiteSupervisor(term, connector, keys);
+  }
+
+  public void start() {
+    bus.handle(ReplicationContract.INVITE_SITE, request -> site.exclusively(() -> invite(request)));
+    bus.handle(ReplicationContract.JOIN_SITE, request -> change(() -> join(request)));
+    bus.handle(ReplicationContract.CONTROL_SITE, request -> change(() -> control(request)));
+    bus.handle(
+        ReplicationContract.PROMOTE_SITE,
+        request ->
+            request.force() ? site.exclusively(this::force) : change(() -> promote(request)));
+    bus.handle(
+        SiteFeedContract.ACCEPT_HANDOVER,
+        request -> site.exclusively(() -> accept(request)).map(new EmptyResponse()));
+    site.start(this::finishSwitch);
+  }
+
+  private Future<SiteStatus> change(Supplier<Future<Void>> change) {
+    return site.exclusively(change).compose(_ -> site.status());
+  }
+
+  private SiteRow requireRole(String action, String advice, SiteRole... allowed) {
+    var role = site.row().role();
+    require(
+        List.of(allowed).contains(role),
+        "Cannot %s: the role of this site is %s. %s".formatted(action, role.label(), advice));
+    return site.row();
+  }
+
+  private static void require(boolean condition, String message) {
+    if (!condition) {
+      throw KintsugiException.conflict(message);
+    }
+  }
+
+  /// Returns the row of a link that begins now, still without a peer.
+  private SiteRow newRow(SiteRole role, List<String> buckets, SiteOptions options, boolean rejoin) {
+    var id = site.row().id().isEmpty() ? UUID.randomUUID().toString() : site.row().id();
+    var now = term.clock().instant().truncatedTo(ChronoUnit.MILLIS);
+    return new SiteRow(id, role, buckets, options, null, null, now, rejoin, false, List.of());
+  }
+
+  private Future<IssuedInvitation> invite(InviteSite request) {
+    var row = requireRole("invite a replica", "Promote it first.", NONE, PRIMARY);
+    var buckets = List.copyOf(new TreeSet<>(request.buckets()));
+    var old = row.options();
+    var options =
+        new SiteOptions(old.softDeleteMillis(), old.bytesPerSecond(), request.identities());
+    var next = newRow(PRIMARY, buckets, options, false);
+    // Without the delay, the former replica could take the place of the new one.
+    var delay = row.peerId() == null ? Duration.ZERO : REVOCATION_DELAY;
+    return issueInvitation(next, request.address())
+        .compose(text ->
+            term.timer(delay).compose(_ -> site.save(next)).map(new IssuedInvitation(text)));
+  }
+
+  private Future<String> issueInvitation(SiteRow row, SiteAddress given) {
+    SiteInvitation.requireValid(given, row.buckets());
+    boolean identities = row.options().identities();
+    return withOwnCertificate
+        .apply(given)
+        .compose(address ->
+            bus.request(SiteAccessContract.ISSUE_SITE_KEY, new IssueSiteKey(row.buckets()))
+                .map(key -> new SourceCredentials(key.accessKey(), key.secretKey(), null))
+                .map(key ->
+                    new SiteInvitation(row.id(), address, region, key, row.buckets(), identities)))
+        .map(SiteInvitation::encode);
+  }
+
+  private Future<Void> revokeKey() {
+    return bus.request(SiteAccessContract.REVOKE_SITE_KEY, new RevokeSiteKey()).mapEmpty();
+  }
+
+  private Future<Void> join(JoinSite request) {
+    var primary = SiteInvitation.parse(request.invitation());
+    requireJoinable(site.row(), primary, request);
+    boolean continues = site.row().invitation() != null && !request.rejoin();
+    var probe = new PollChanges(null, 0, new ReplicaReport(null, 0, null));
+    // The primary remembers the first id that calls, so that is stored before.
+    var named =
+        site.row().id().isEmpty()
+            ? newRow(NONE, List.of(), SiteOptions.DEFAULT, false)
+            : site.row();
+    return site.save(named)
+        .compose(_ -> call(primary, client -> client.changes(probe)))
+        .compose(_ -> site.stopFollower())
+        .compose(_ ->
+            continues
+                ? Future.succeededFuture()
+                : SiteFollower.reset(term, null, request.rejoin()).mapEmpty())
+        .compose(_ -> follow(primary, request.options(), request.rejoin()))
+        .compose(_ -> revokeKey());
+  }
+
+  private static void requireJoinable(SiteRow row, SiteInvitation primary, JoinSite request) {
+    var options = request.options();
+    ImportRequestHandler.requireValid(new ImportPace(options.bytesPerSecond(), 0));
+    if (primary.siteId().equals(row.id())) {
+      throw SiteProblemCode.WRONG_PEER.toException(
+          "Cannot join: this site has issued the invitation. Use it on the other site.");
+    }
+    require(
+        primary.identities() || !options.identities(),
+        "Cannot join with --identities: the invitation was issued without that option.");
+    if (request.rejoin()) {
+      require(
+          options.softDeleteMillis() > 0,
+          "Cannot rejoin without soft delete, which keeps the versions that only this site has.");
+    } else if (row.role() != NONE) {
+      var advice =
+          " With --rejoin it follows all the same, and sets aside what the other site lacks.";
+      require(!row.role().servesFeed(), "Cannot join: this site is a primary." + advice);
+      if (!primary.siteId().equals(row.peerId())) {
+        throw SiteProblemCode.WRONG_PEER.toException(
+            "Cannot join: this site has another primary, or that was reinstalled." + advice);
+      }
+      require(
+          primary.buckets().equals(row.buckets()),
+          "Cannot join: this site replicates other buckets than the invitation names." + advice);
+    }
+  }
+
+  /// A pause outlasts a new invitation, because it may protect the copy from a damaged primary.
+  private Future<Void> follow(SiteInvitation primary, SiteOptions options, boolean rejoin) {
+    return site.save(
+        newRow(REPLICA, primary.buckets(), options, rejoin)
+            .withLink(REPLICA, primary.siteId(), site.encrypt(primary, null))
+            .withPause(site.row().paused(), site.row().pausedBuckets()));
+  }
+
+  private <T> Future<T> call(SiteInvitation primary, Function<SiteClient, Future<T>> request) {
+    var server = connector.openServer(primary.toSource(), primary.credentials());
+    var client = new SiteClient(term, server, site.row().id(), primary.siteId());
+    return request.apply(client).andThen(_ -> client.close()).recover(SiteCoordinator::asConflict);
+  }
+
+  /// A rejected site key must not look as if the operator's own credentials were wrong.
+  private static <T> Future<T> asConflict(Throwable cause) {
+    var failure = KintsugiException.from(cause);
+    return Future.failedFuture(
+        KintsugiException.conflict(failure.text()).withDetails(failure.details()));
+  }
+
+  private Future<Void> control(ControlSite request) {
+    return switch (request.action()) {
+      case DEMOTE -> {
+        var row = requireRole("demote", "Run this on the primary.", PRIMARY, DEMOTED);
+        require(row.peerId() != null, "Cannot demote: no replica has joined this site.");
+        yield site.save(row.withLink(DEMOTED, row.peerId(), null));
+      }
+      case STOP -> {
+        var row = requireRole("stop replication", "Promote it first.", NONE, PRIMARY, DEMOTED);
+        yield row.role() == NONE
+            ? Future.succeededFuture()
+            : revokeKey().compose(_ -> site.save(newRow(NONE, List.of(), row.options(), false)));
+      }
+      case PAUSE, RESUME -> pauseOrResume(request);
+    };
+  }
+
+  private Future<Void> pauseOrResume(ControlSite request) {
+    var row = requireRole(request.action().label(), "Run this on the replica.", REPLICA);
+    boolean pause = request.action() == SiteAction.PAUSE;
+    var bucket = request.bucket();
+    if (request.decision() != null) {
+      require(!pause, "Only `resume` can decide on held deletions.");
+      return site.follower().decide(request.decision()).mapEmpty();
+    }
+    var paused = new TreeSet<>(row.pausedBuckets());
+    if (pause && bucket != null) {
+      require(row.covers(bucket), "Cannot pause bucket " + bucket + ": it is not replicated.");
+      paused.add(bucket);
+    } else if (!pause) {
+      require(bucket == null || !row.paused(), "Cannot resume one bucket while all are paused.");
+      paused.removeIf(name -> bucket == null || name.equals(bucket));
+    }
+    var next = row.withPause(bucket == null ? pause : row.paused(), List.copyOf(paused));
+    return site.stopFollower().compose(_ -> site.save(next));
+  }
+
+  private Future<Void> promote(PromoteSite request) {
+    var row = site.row();
+    return switch (row.role()) {
+      case NONE -> throw KintsugiException.conflict("Cannot promote: this site is not a replica.");
+      case PRIMARY, DEMOTED -> site.save(row.withLink(PRIMARY, row.peerId(), null));
+      case REPLICA -> prepareHandover(row, request.address()).compose(_ -> handOver());
+      case PROMOTING -> handOver();
+    };
+  }
+
+  private Future<Void> prepareHandover(SiteRow row, @Nullable SiteAddress address) {
+    if (address == null) {
+      throw KintsugiException.invalid(
+          "Cannot promote without the endpoint at which the other site will reach this one. If that site is lost, use --force.");
+    }
+    SiteInvitation.requireValid(address, row.buckets());
+    require(
+        !row.paused() && row.pausedBuckets().isEmpty(),
+        "Cannot promote while replication is paused. Run `kintsugi replication resume` first.");
+    var reached =
+        site.follower().awaitCaughtUp(CATCH_UP_LIMIT).recover(SiteCoordinator::asConflict);
+    var invitation =
+        reached.compose(_ -> site.stopFollower()).compose(_ -> issueInvitation(row, address));
+    return invitation
+        .compose(_ -> readChanges(null))
+        .map(end -> new Handover(row.id(), invitation.result(), reached.result(), end.next()))
+        .map(handover -> site.encrypt(site.secrets().primary(), handover))
+        .compose(secrets -> site.save(row.withLink(PROMOTING, row.peerId(), secrets)))
+        .onSuccess(_ -> CrashPoint.SITE_PROMOTING.hit());
+  }
+
+  /// Only an explicit refusal makes this site a replica again. After any other failure, the other
+  /// site may have accepted.
+  private Future<Void> handOver() {
+    var row = site.row();
+    var secrets = site.secrets();
+    return call(secrets.primary(), client -> client.handover(requireNonNull(secrets.handover())))
+        .recover(cause -> {
+          var failure = KintsugiException.from(cause);
+          if (!SiteProblemCode.SWITCH_REFUSED
+              .label()
+              .equals(failure.detail(SiteProblemCode.DETAIL))) {
+            throw SiteProblemCode.SWITCH_UNFINISHED.toException(
+                "The primary has not confirmed the switch, so this site keeps asking. "
+                    + failure.text());
+          }
+          return site.save(
+                  row.withLink(REPLICA, row.peerId(), site.encrypt(secrets.primary(), null)))
+              .compose(_ -> revokeKey())
+              .compose(_ -> Future.failedFuture(failure));
+        })
+        .onSuccess(_ -> CrashPoint.SITE_HANDED_OVER.hit())
+        .compose(_ -> becomePrimary(row.peerId()));
+  }
+
+  private Future<Void> becomePrimary(@Nullable String peerId) {
+    var next = newRow(PRIMARY, site.row().buckets(), site.row().options(), false);
+    return site.save(next.withLink(PRIMARY, peerId, null))
+        .compose(_ -> SiteFollower.reset(term, null, false).otherwiseEmpty().mapEmpty());
+  }
+
+  /// A promoting site keeps its key and its peer, which may have accepted the handover.
+  private Future<SiteStatus> force() {
+    if (site.row().invitation() == null) {
+      return promote(new PromoteSite(null, false)).compose(_ -> site.status());
+    }
+    var peerId = site.row().role() == PROMOTING ? site.row().peerId() : null;
+    return site.stopFollower()
+        .compose(_ -> peerId == null ? revokeKey() : Future.succeededFuture())
+        .compose(_ -> site.progress())
+        .compose(last -> becomePrimary(peerId).map(_ -> site.statusWith(last)));
+  }
+
+  private Future<Void> accept(Handover request) {
+    var row = site.row();
+    site.requirePeer(request.peerId());
+    var primary = SiteInvitation.parse(request.invitation());
+    if (row.role() == REPLICA && primary.equals(site.secrets().primary())) {
+      // The first attempt may not have reached the journal.
+      return site.save(row);
+    }
+    if (row.role() != DEMOTED) {
+      throw refusal("it is not demoted");
+    }
+    if (!primary.siteId().equals(row.peerId()) || !primary.buckets().equals(row.buckets())) {
+      throw refusal("the invitation is for another site or other buckets");
+    }
+    return requireNothingAfter(request.reached())
+        .compose(_ -> SiteFollower.reset(term, request.cursor(), false))
+        .compose(_ -> follow(primary, row.options(), true))
+        .onSuccess(_ -> CrashPoint.SITE_ACCEPTED.hit());
+  }
+
+  /// The demotion may have been undone and repeated since the replica caught up.
+  private Future<Void> requireNothingAfter(FeedCursor cursor) {
+    return readChanges(cursor)
+        .compose(page -> {
+          if (page.state() != CursorState.VALID
+              || !page.keys().isEmpty()
+              || !page.buckets().isEmpty()) {
+            throw refusal("it has changes that are not copied yet. Promote again");
+          }
+          return page.behind() == 0 ? Future.succeededFuture() : requireNothingAfter(page.next());
+        });
+  }
+
+  private Future<SiteChanges> readChanges(@Nullable FeedCursor after) {
+    var request = new ReadSiteChanges(after, site.row().buckets());
+    return bus.request(SiteFeedContract.READ_SITE_CHANGES, request);
+  }
+
+  private static KintsugiException refusal(String reason) {
+    return SiteProblemCode.SWITCH_REFUSED.toException(
+        "The primary cannot hand over: " + reason + ".");
+  }
+
+  /// A former primary revokes its key once the other site has answered as the primary. Until then,
+  /// that site may need it to repeat the handover.
+  private Future<?> finishSwitch() {
+    return switch (site.row().role()) {
+      case PROMOTING -> handOver();
+      case REPLICA ->
+          site.progress()
+              .compose(progress -> {
+                require(progress.lastContact() != null, "The primary has not answered yet.");
+                return revokeKey();
+              });
+      case NONE, PRIMARY, DEMOTED -> Future.succeededFuture();
+    };
+  }
+}

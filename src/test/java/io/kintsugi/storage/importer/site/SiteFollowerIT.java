@@ -1,0 +1,381 @@
+package io.kintsugi.storage.importer.site;
+
+import static io.kintsugi.metadata.catalog.CatalogFixture.await;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kintsugi.common.lease.LeaseTerm;
+import io.kintsugi.common.lease.SingletonRunner;
+import io.kintsugi.contract.access.SiteAccessContract;
+import io.kintsugi.contract.access.SiteAccessContract.IdentitySet;
+import io.kintsugi.contract.access.SiteAccessContract.SkippedIdentities;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.importer.CatalogImportContract;
+import io.kintsugi.contract.importer.CatalogImportContract.ListKeys;
+import io.kintsugi.contract.importer.ImportContract;
+import io.kintsugi.contract.importer.ImportContract.HoldDecision;
+import io.kintsugi.contract.importer.ImportContract.ImportSource;
+import io.kintsugi.contract.importer.ImportContract.SourceCredentials;
+import io.kintsugi.contract.importer.KeptVersionContract;
+import io.kintsugi.contract.importer.KeptVersionContract.ListKept;
+import io.kintsugi.contract.importer.ReplicationContract.SiteProgress;
+import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
+import io.kintsugi.contract.importer.SiteBucketContract.SiteBucket;
+import io.kintsugi.contract.importer.SiteBucketContract.SiteBucketPage;
+import io.kintsugi.contract.importer.SiteFeedContract;
+import io.kintsugi.contract.importer.SiteFeedContract.CursorState;
+import io.kintsugi.contract.importer.SiteFeedContract.DirtyKey;
+import io.kintsugi.contract.importer.SiteFeedContract.FeedCursor;
+import io.kintsugi.contract.importer.SiteFeedContract.FeedPage;
+import io.kintsugi.contract.importer.SiteFeedContract.PollChanges;
+import io.kintsugi.contract.importer.SiteFeedContract.ReadSiteHistories;
+import io.kintsugi.contract.importer.SiteFeedContract.SiteChanges;
+import io.kintsugi.contract.importer.SiteFeedContract.SiteHistories;
+import io.kintsugi.contract.importer.SiteFeedContract.SiteHistory;
+import io.kintsugi.contract.importer.SiteFeedContract.SiteVersion;
+import io.kintsugi.contract.model.bucket.BucketQuota;
+import io.kintsugi.contract.model.object.VersionAttributes;
+import io.kintsugi.contract.object.CorsContract;
+import io.kintsugi.contract.object.ObjectContract;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.gateway.s3.cors.CorsConverter;
+import io.kintsugi.metadata.catalog.CatalogFixture;
+import io.kintsugi.storage.importer.copy.BucketContext;
+import io.kintsugi.storage.importer.source.SourceConnector;
+import io.kintsugi.testing.TestVerticles;
+import io.vertx.core.Context;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.http.HttpServerRequest;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import org.awaitility.Awaitility;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/// Runs a follower on a real catalog, against a scripted primary that starts with the same keys.
+class SiteFollowerIT {
+  private static final String BUCKET = "photos";
+  private static final FeedCursor START = new FeedCursor(1, "proof");
+  private static final String ETAG = "9dd4e461268c8034f5c8564e155c67a6";
+
+  @AutoClose private final CatalogFixture catalog = new CatalogFixture();
+  private final Context context = catalog.vertx.getOrCreateContext();
+  private final TreeMap<String, SiteHistory> primary = new TreeMap<>();
+  private final List<DirtyKey> log = new ArrayList<>();
+  private final List<String> downloads = new CopyOnWriteArrayList<>();
+  private CursorState nextState = CursorState.VALID;
+  private long identityChanges;
+  private final LeaseTerm term = acquireLease();
+  private final SiteFollower follower = connect();
+
+  private <T> T onLoop(Supplier<Future<T>> action) {
+    return await(
+        Future.<T>future(result -> context.runOnContext(_ -> action.get().onComplete(result))));
+  }
+
+  private void change(Runnable action) {
+    onLoop(() -> Future.succeededFuture(true).onSuccess(_ -> action.run()));
+  }
+
+  private LeaseTerm acquireLease() {
+    Promise<LeaseTerm> held = Promise.promise();
+    change(() ->
+        new SingletonRunner(
+                VertxEnvironment.of(catalog.vertx, TestVerticles.PROCESS),
+                ImportContract.LEASE,
+                begun -> Future.succeededFuture(held.tryComplete(begun)))
+            .start());
+    return await(held.future());
+  }
+
+  private SiteFollower connect() {
+    var server =
+        onLoop(() ->
+            catalog.vertx.createHttpServer().requestHandler(this::serve).listen(0, "127.0.0.1"));
+    var source =
+        new ImportSource(
+            "http://127.0.0.1:" + server.actualPort(), "r", true, null, List.of(), false, false);
+    var keys = KeyRing.of(ClusterKey.parse("ab".repeat(32)));
+    var key = new SourceCredentials("KEY", "SECRET", null);
+    return new SiteFollower(
+        term,
+        new SourceConnector(context, term.clock(), keys, Duration.ofSeconds(30)),
+        new SiteFollower.Link("b", "a", source, key, Duration.ofDays(1), true, 0, Set.of()));
+  }
+
+  /// The download of a key that starts with `slow` never ends.
+  private void serve(HttpServerRequest request) {
+    if (Objects.requireNonNull(request.path()).startsWith("/" + BUCKET)) {
+      downloads.add(request.path());
+      if (!Objects.requireNonNull(request.path()).contains("/slow")) {
+        request.response().putHeader("ETag", ETAG).end("x");
+      }
+      return;
+    }
+    request
+        .body()
+        .onSuccess(body -> {
+          Record response =
+              switch (Objects.requireNonNull(request.path())
+                  .substring(SiteFeedContract.PATH.length() + 1)) {
+                case "changes" ->
+                    changes(JsonCodec.decode(body.getBytes(), PollChanges.class).cursor());
+                case "histories" ->
+                    histories(JsonCodec.decode(body.getBytes(), ReadSiteHistories.class));
+                case "identities" -> new IdentitySet(List.of());
+                default ->
+                    new SiteBucketPage(
+                        body.toString().contains("\"after\":\"" + BUCKET)
+                            ? List.of()
+                            : List.of(
+                                new SiteBucket(
+                                    BUCKET,
+                                    1,
+                                    "critical",
+                                    null,
+                                    new BucketQuota(null, null),
+                                    null,
+                                    Map.of())),
+                        List.of(),
+                        null);
+              };
+          request.response().end(JsonCodec.encodeToString(response));
+        });
+  }
+
+  private FeedPage changes(@Nullable FeedCursor cursor) {
+    var state = cursor == null ? CursorState.TOO_OLD : nextState;
+    nextState = CursorState.VALID;
+    int from = cursor != null && state == CursorState.VALID ? (int) cursor.seq() - 1 : log.size();
+    var end = new FeedCursor(log.size() + 1L, "proof");
+    return new FeedPage(
+        "a",
+        SiteRole.DEMOTED,
+        new SiteChanges(
+            state,
+            log.subList(from, log.size()),
+            List.of(),
+            identityChanges > 0,
+            end,
+            Instant.now(),
+            0));
+  }
+
+  /// Lists three keys at a time.
+  private SiteHistories histories(ReadSiteHistories request) {
+    var keys =
+        request.keys().isEmpty()
+            ? List.copyOf(primary.tailMap(request.after(), false).keySet())
+            : request.keys();
+    var page =
+        keys.stream()
+            .limit(3)
+            .map(key -> primary.getOrDefault(key, new SiteHistory(key, List.of(), false)));
+    return new SiteHistories(Instant.EPOCH, page.toList(), keys.size() > 3);
+  }
+
+  @BeforeEach
+  void becomeReplica() {
+    catalog.createBucket(BUCKET);
+    var session = catalog.openSession();
+    "abcdefghijkl".chars().forEach(key -> catalog.put(session, BUCKET, Character.toString(key)));
+    catalog
+        .call(
+            SiteFeedContract.READ_SITE_HISTORIES,
+            new ReadSiteHistories(BUCKET, List.of(), "", null))
+        .histories()
+        .forEach(history -> primary.put(history.key(), history));
+    catalog.sql("SELECT count(*) FROM claim_site_buckets(true, '{}')");
+    catalog.sql("INSERT INTO site (id, role) VALUES ('b', 'replica')");
+    onLoop(() -> SiteFollower.reset(term, START, false).map(true));
+    change(() ->
+        term.bus()
+            .handle(
+                SiteAccessContract.APPLY_IDENTITIES,
+                _ -> Future.succeededFuture(new SkippedIdentities(List.of(), identityChanges))));
+    change(follower::start);
+  }
+
+  @AfterEach
+  void stop() {
+    onLoop(follower::stop);
+  }
+
+  private void lose(String keys, CursorState state) {
+    change(() -> {
+      nextState = state;
+      keys.chars()
+          .mapToObj(Character::toString)
+          .forEach(key -> {
+            primary.remove(key);
+            log.add(new DirtyKey(BUCKET, key, Instant.now()));
+          });
+    });
+    Awaitility.await()
+        .until(() -> onLoop(() -> Future.succeededFuture(nextState == CursorState.VALID)));
+  }
+
+  private void write(String key, long sizeBytes) {
+    var version = new SiteVersion("null", sizeBytes, ETAG, Instant.EPOCH, Map.of(), false);
+    primary.put(key, new SiteHistory(key, List.of(version), false));
+    log.add(new DirtyKey(BUCKET, key, Instant.now()));
+  }
+
+  private SiteProgress awaitStatus(Predicate<SiteProgress> condition) {
+    return Awaitility.await()
+        .atMost(Duration.ofSeconds(20))
+        .until(() -> onLoop(follower::status), condition);
+  }
+
+  private void assertCaughtUp(String keys, long kept) {
+    onLoop(() -> follower.awaitCaughtUp(Duration.ofSeconds(20)));
+    assertKeys(keys);
+    assertThat(catalog.call(KeptVersionContract.LIST_KEPT, new ListKept(null, 0, 1)).total())
+        .isEqualTo(kept);
+  }
+
+  private void assertKeys(String keys) {
+    var listed = catalog.call(CatalogImportContract.LIST_KEYS, new ListKeys(BUCKET, "", null, 99));
+    assertThat(String.join("", listed.keys())).isEqualTo(keys);
+  }
+
+  @Test
+  void refusesMalformedDocumentsAndEndlessChangesOfIdentities() {
+    change(() ->
+        term.bus()
+            .handle(
+                CorsContract.DECODE_CORS, xml -> term.compute(() -> CorsConverter.decode(xml))));
+    var buckets = new SiteBuckets(term, Duration.ZERO, false);
+    var quota = new BucketQuota(null, null);
+    for (var kind : List.of(BucketDocumentKind.CORS, BucketDocumentKind.ENCRYPTION)) {
+      var bucket = new SiteBucket("bad", 1, "critical", null, quota, null, Map.of(kind, "<x"));
+      assertThat(onLoop(() -> buckets.apply(bucket).map("").otherwise(Throwable::toString)))
+          .containsIgnoringCase(kind.storedName())
+          .contains("valid");
+    }
+
+    change(() -> identityChanges = 20_000);
+    awaitStatus(status -> String.valueOf(status.problem()).contains("too often"));
+  }
+
+  @Test
+  void followsNamedDeletionsButKeepsWhatEitherSiteMayHaveLost() {
+    lose("abcdefg", CursorState.VALID);
+    assertCaughtUp("hijkl", 0);
+    lose("h", CursorState.TOO_OLD);
+    assertCaughtUp("ijkl", 0);
+    lose("l", CursorState.DIVERGED);
+    assertCaughtUp("ijk", 1);
+
+    change(() -> primary.remove("i"));
+    catalog.sql("DELETE FROM site_position");
+    assertCaughtUp("jk", 2);
+  }
+
+  @Test
+  void holdsLargeLossUntilTheOperatorDecides() {
+    lose("efgijk", CursorState.TOO_OLD);
+    awaitStatus(status -> status.heldBuckets().equals(Map.of(BUCKET, 6L)));
+    onLoop(() -> follower.decide(new HoldDecision(BUCKET, true, 2)).map(true));
+    awaitStatus(status -> status.heldBuckets().equals(Map.of(BUCKET, 6L)));
+    assertKeys("abcdefghijkl");
+    onLoop(() -> follower.decide(new HoldDecision(BUCKET, true, 6)).map(true));
+    assertCaughtUp("abcdhl", 0);
+
+    lose("abc", CursorState.TOO_OLD);
+    awaitStatus(status -> !status.heldBuckets().isEmpty());
+    onLoop(() -> follower.decide(new HoldDecision(BUCKET, false, 0)).map(true));
+    assertCaughtUp("dhl", 3);
+  }
+
+  @Test
+  void holdProtectsKeysThatTheFeedNamesAndLetsThePeriodicComparisonGoOn() {
+    lose("efgijk", CursorState.TOO_OLD);
+    awaitStatus(status -> !status.heldBuckets().isEmpty());
+    assertThat(onLoop(follower::patrol).bucket()).isEqualTo(BUCKET);
+    assertThat(onLoop(follower::patrol)).isEqualTo(SiteComparison.Patrol.START);
+
+    lose("e", CursorState.VALID);
+    awaitStatus(_ -> catalog.sql("SELECT count(*) FROM retained_version WHERE kept") == 1);
+  }
+
+  @Test
+  void fullReplicaDeletesOnlyWhatTheOperatorConfirms() {
+    catalog.bus.handle(
+        ObjectContract.PUT_OBJECT,
+        _ -> Future.failedFuture(KintsugiException.of(FailureCode.STORAGE_ERROR, "No room")));
+    change(() -> write("x", 1));
+    awaitStatus(status -> String.valueOf(status.problem()).contains("--confirm-deletions"));
+    lose("a", CursorState.VALID);
+    awaitStatus(status -> status.backlog() == 2);
+    lose("b", CursorState.VALID);
+    awaitStatus(status -> status.backlog() == 3);
+    assertKeys("abcdefghijkl");
+
+    onLoop(() -> follower.decide(new HoldDecision(BUCKET, true, 1)).map(true));
+    awaitStatus(status -> status.backlog() == 2);
+    assertKeys("bcdefghijkl");
+    lose("x", CursorState.VALID);
+    assertCaughtUp("cdefghijkl", 0);
+  }
+
+  @Test
+  void largeObjectOfTheFeedDoesNotWaitForThoseOfAComparison() {
+    change(() -> {
+      nextState = CursorState.TOO_OLD;
+      "abcdefghijklm".chars().forEach(key -> write("slow" + key, BucketContext.LARGE_BYTES));
+    });
+    awaitStatus(_ -> downloads.size() == 2 * BucketContext.LARGE_TRANSFERS);
+    change(() -> write("slow", BucketContext.LARGE_BYTES));
+    awaitStatus(_ -> downloads.contains("/photos/slow"));
+  }
+
+  @Test
+  void legalHoldAndSseCVersionThatThePrimaryNeverHadSurvive() {
+    var update = "UPDATE version SET %s = '{\"%s\":\"%s\"}' WHERE key = '%s'";
+    catalog.sql(update.formatted("attributes", VersionAttributes.LEGAL_HOLD, "ON", "a"));
+    catalog.sql(update.formatted("headers", "x-kintsugi-data-key", "c1.x", "b"));
+    lose("b", CursorState.DIVERGED);
+
+    awaitStatus(status -> String.valueOf(status.problem()).contains("a: It has a legal hold"));
+    awaitStatus(_ -> catalog.sql("SELECT count(*) FROM retained_version WHERE kept") == 1);
+    assertThat(catalog.sql("SELECT count(*) FROM version WHERE attributes::text ~ 'ON'")).isOne();
+  }
+
+  @Test
+  void skippedKeyCountsAsLagAndPreventsTheSwitch() {
+    change(() -> {
+      primary.put("a", new SiteHistory("a", List.of(), true));
+      log.add(new DirtyKey(BUCKET, "a", Instant.now()));
+    });
+    var written = Instant.now();
+
+    var status = awaitStatus(each -> each.problem() != null && each.backlog() == 1);
+
+    assertThat(status.completeUpTo()).isBefore(written);
+    assertThatThrownBy(() -> onLoop(() -> follower.awaitCaughtUp(Duration.ZERO)))
+        .hasMessageContainingAll("photos/a", "promote --force", "join --rejoin");
+    assertKeys("abcdefghijkl");
+    lose("a", CursorState.VALID);
+    assertCaughtUp("bcdefghijkl", 0);
+    assertThat(onLoop(follower::status).completeUpTo()).isAfter(written);
+  }
+}
