@@ -8,6 +8,8 @@
 #   x-bucket-action  on an operation: an S3 action. A caller who lacks the permission may perform
 #                 the operation if a grant or a policy allows that action in the bucket {name}.
 #   x-rate-limit  on an operation: "admin" (the default), "control" or "worker".
+#   x-risks       on an operation: the risks for which it may be refused. It declares the query
+#                 parameter accept_risk.
 #   x-data        on a response: the schema of "data" in the {success, data, timestamp} envelope.
 # Every operation gets the Error response as its default.
 

@@ -4,6 +4,8 @@ import static java.util.stream.Collectors.toSet;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.common.config.NodeOptions;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.gateway.s3.protocol.S3Operation;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -82,6 +84,17 @@ class DocumentationTest {
           .isNotEmpty()
           .isSubsetOf(sources);
     }
+  }
+
+  @Test
+  void riskReferenceListsExactlyTheRisks() throws IOException {
+    var documented =
+        Files.readAllLines(Path.of("docs/reference/risks.md")).stream()
+            .dropWhile(line -> !line.startsWith("| Risk |"))
+            .takeWhile(line -> line.startsWith("|"))
+            .skip(2)
+            .map(line -> line.split("`", -1)[1]);
+    assertThat(documented).containsExactlyInAnyOrderElementsOf(LabeledEnum.labels(Risk.class));
   }
 
   @Test

@@ -81,16 +81,41 @@ function parseJson(text) {
   }
 }
 
-/** Like `send`, but repeats the call after a new sign-in if the session has ended. */
+/** The refusal about which the user is being asked: its `risk`, its `consequence` and `answer(accepted)`. */
+export const pendingRisk = createStore(null);
+
+/** Resolves to whether the user accepts the risk. A second question declines the first. */
+function askAboutRisk(risk, consequence) {
+  pendingRisk.get()?.answer(false);
+  return new Promise((resolve) => {
+    function answer(accepted) {
+      if (pendingRisk.get()?.answer === answer) pendingRisk.set(null);
+      resolve(accepted);
+    }
+    pendingRisk.set({ risk, consequence, answer });
+  });
+}
+
+/**
+ * Like `send`, but repeats the call after a new sign-in if the session has ended, and after a
+ * refusal if the user accepts its risk.
+ */
 export async function request(method, path, body, headers) {
+  const accepted = [];
   for (;;) {
     await renewal?.promise;
     const user = session.get();
     try {
-      const data = await send(method, path, body, headers);
+      const query = accepted.length ? `${path.includes('?') ? '&' : '?'}accept_risk=${accepted.join(',')}` : '';
+      const data = await send(method, path + query, body, headers);
       if (method !== 'GET') notifyChange();
       return data;
     } catch (error) {
+      const risk = error.details?.risk;
+      if (risk && !accepted.includes(risk) && await askAboutRisk(risk, error.message)) {
+        accepted.push(risk);
+        continue;
+      }
       if (error.status !== 401 || !session.get()) throw error;
       // The response may be older than the latest sign-in.
       if (session.get() === user) signInAgain();

@@ -3,6 +3,7 @@ import { can, onSignedIn, send, session, sessionExpired, useResource } from './a
 import { connect, connection, notifyChange, recentEvents } from './events.js';
 import { forgetKeys } from './session-keys.js';
 import { ActionButton, DialogButton, Empty, Icon, Overlays, closeDialog } from './components.js';
+import { RiskDialog } from './risk-dialog.js';
 import { UploadPanel } from './uploads/panel.js';
 import { AlertsPage, OPEN_ALERTS } from './pages/alerts.js';
 import { AuditPage } from './pages/audit.js';
@@ -217,7 +218,7 @@ function App() {
   if (!user) return error && html`<${Empty} icon="plug" title="Waiting for the node">${error.message}<//>`;
   return html`
     ${expired && html`<${SessionExpiredDialog} user=${user.user} />`}
-    <${Shell} user=${user} expired=${expired} /><${UploadPanel} hidden=${expired} /><${Overlays} />`;
+    <${Shell} user=${user} expired=${expired} /><${UploadPanel} hidden=${expired} /><${Overlays} /><${RiskDialog} />`;
 }
 
 render(html`<${App} />`, document.getElementById('app'));

@@ -129,6 +129,28 @@ class KintsugiCliTest {
   }
 
   @Test
+  void refusedCallIsRepeatedOnlyForTheAcceptedRisk() throws Exception {
+    var refusal =
+        """
+        {"code":"CONFLICT","message":"3 objects would be lost.","details":{"risk":"data-loss"}}\
+        """;
+    try (var server = RecordingServer.http(409, refusal)) {
+      var url = server.url();
+      var refused = run("--url", url, "origins", "disable", "a", "--accept-risk", "purge");
+      assertThat(refused.err()).contains("3 objects would be lost", "add --accept-risk data-loss");
+      assertThat(server.requests).hasSize(1);
+
+      run("--url", url, "--accept-risk", "data-loss,purge", "origins", "disable", "a");
+      run("--url", url, "origins", "disable", "a", "--accept-risk", "data-loss");
+      assertThat(server.requests).hasSize(5);
+
+      assertThat(run("--url", url, "origins", "disable", "a", "--accept-risk", "all").err())
+          .contains("'all' is not one of [data-loss, ");
+      assertThat(server.requests).hasSize(5);
+    }
+  }
+
+  @Test
   void printsVersion() {
     assertThat(run("--version").out()).isEqualTo("kintsugi " + BuildVersion.TEXT + "\n");
   }

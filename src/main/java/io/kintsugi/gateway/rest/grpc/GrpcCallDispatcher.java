@@ -16,6 +16,7 @@ import io.kintsugi.gateway.rest.RestAccessControl;
 import io.kintsugi.gateway.rest.json.ErrorResponse;
 import io.kintsugi.gateway.rest.openapi.ApiContract;
 import io.kintsugi.gateway.rest.openapi.ApiOperation;
+import io.kintsugi.gateway.rest.openapi.OpenApiDocument;
 import io.kintsugi.gateway.rest.resource.maintenance.HealResource;
 import io.kintsugi.gateway.rest.resource.maintenance.PolicyResource;
 import io.kintsugi.gateway.rest.resource.maintenance.RetentionResource;
@@ -61,6 +62,7 @@ final class GrpcCallDispatcher {
   private static final Logger LOG = LoggerFactory.getLogger(GrpcCallDispatcher.class);
   private static final String WATCH_SCAN = "WatchScan";
   private static final String REQUEST_ID = "x-request-id";
+  private static final String ACCEPT_RISK = "accept-risk";
   private static final int SERVER_ERROR = 500;
 
   private final TokenAuthenticator authenticator;
@@ -162,7 +164,7 @@ final class GrpcCallDispatcher {
             authenticate(call)
                 .map(principal -> {
                   access.requirePermission(principal, operation);
-                  return toRequest(received, operation, route, principal);
+                  return toRequest(received, call.headers(), operation, route, principal);
                 }))
         .compose(request ->
             method.getName().equals(WATCH_SCAN)
@@ -243,7 +245,11 @@ final class GrpcCallDispatcher {
   }
 
   private static RestRequest toRequest(
-      Message message, ApiOperation operation, RestRoute route, Principal principal) {
+      Message message,
+      MultiMap metadata,
+      ApiOperation operation,
+      RestRoute route,
+      Principal principal) {
     var fields = ProtoJsonMapper.toJson(message);
     var parameter = pathParameter(operation);
     var path =
@@ -255,6 +261,7 @@ final class GrpcCallDispatcher {
       fields.put("rules", new JsonArray());
     }
     var query = MultiMap.caseInsensitiveMultiMap();
+    metadata.getAll(ACCEPT_RISK).forEach(risks -> query.add(OpenApiDocument.ACCEPT_RISK, risks));
     if (operation.method().equals("GET")) {
       for (var field : fields) {
         var values =

@@ -13,9 +13,13 @@ import org.jspecify.annotations.Nullable;
 
 /// Assembles one standard OpenAPI document from `openapi/openapi.yaml` and the files it includes.
 ///
-/// The sources use three abbreviations, which are expanded here: `x-data` for the response
-/// envelope, an implicit default error response, and parameters shared by a path's operations.
+/// The sources use four abbreviations, which are expanded here: `x-data` for the response envelope,
+/// `x-risks` for the parameter that accepts them, an implicit default error response, and
+/// parameters shared by a path's operations.
 public final class OpenApiDocument {
+  /// The query parameter of every operation that has `x-risks`.
+  public static final String ACCEPT_RISK = "accept_risk";
+
   private static final YAMLMapper YAML =
       YAMLMapper.builder().enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION).build();
   private static final int MAX_REFERENCE_DEPTH = 16;
@@ -71,6 +75,9 @@ public final class OpenApiDocument {
     for (var method : path.fieldNames()) {
       var operation = path.getJsonObject(method);
       var parameters = shared.copy().addAll(operation.getJsonArray("parameters", new JsonArray()));
+      if (operation.getValue("x-risks") instanceof JsonArray risks) {
+        parameters.add(acceptRiskParameter(risks));
+      }
       if (!parameters.isEmpty()) {
         operation.put("parameters", parameters);
       }
@@ -83,6 +90,17 @@ public final class OpenApiDocument {
           .getMap()
           .putIfAbsent("default", JsonObject.of("$ref", "#/components/responses/Error"));
     }
+  }
+
+  private static JsonObject acceptRiskParameter(JsonArray risks) {
+    var names = JsonObject.of("type", "string", "enum", risks.copy());
+    return new JsonObject()
+        .put("name", ACCEPT_RISK)
+        .put("in", "query")
+        .put(
+            "description",
+            "Risks to accept. A refusal has status 409 and names one in details.risk")
+        .put("schema", JsonObject.of("type", "array", "items", names));
   }
 
   private static void expandEnvelope(JsonObject response) {

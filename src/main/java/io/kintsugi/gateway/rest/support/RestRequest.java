@@ -8,12 +8,14 @@ import io.kintsugi.common.authorization.ConditionValues;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.model.object.EncryptionRequest;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.ValidationErrors;
 import io.kintsugi.gateway.requests.RequestRecorder;
 import io.kintsugi.gateway.rest.json.JsonBodyParser;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
 import io.kintsugi.gateway.rest.openapi.ApiOperation;
+import io.kintsugi.gateway.rest.openapi.OpenApiDocument;
 import io.kintsugi.gateway.rest.support.BucketAccessLoader.LoadedBucket;
 import io.kintsugi.gateway.web.NewObjectEncryption;
 import io.kintsugi.gateway.web.connection.MonitoredRequest;
@@ -196,6 +198,12 @@ public final class RestRequest {
   /// Reads the query parameters, with the defaults of the OpenAPI document applied.
   public <T> T query(Function<JsonFieldReader, T> reader) {
     return JsonFieldReader.readQuery(query, reader);
+  }
+
+  /// Returns those of the operation's `x-risks` that the caller accepts.
+  public AcceptedRisks acceptedRisks() {
+    var labels = query(fields -> fields.textsOrEmpty(OpenApiDocument.ACCEPT_RISK));
+    return AcceptedRisks.parse(String.join(",", labels));
   }
 
   /// Reads the JSON body.

@@ -1,15 +1,21 @@
 package io.kintsugi.tool.cli.command;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.connection.ConnectionOptions;
 import io.kintsugi.tool.cli.output.TerminalSafePrintStream;
 import io.kintsugi.tool.cli.support.CliException;
 import java.io.PrintStream;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ScopeType;
+import picocli.CommandLine.TypeConversionException;
 
 /// What all subcommands share: the global options, the output streams and the exit codes.
 public abstract class CommandContext {
@@ -60,6 +66,29 @@ public abstract class CommandContext {
       description = "Prints the node's response as JSON.")
   private boolean json;
 
+  private AcceptedRisks acceptedRisks = AcceptedRisks.NONE;
+
+  @Option(
+      names = "--accept-risk",
+      scope = ScopeType.INHERIT,
+      paramLabel = "NAME",
+      split = ",",
+      converter = RiskConverter.class,
+      description = "Goes on with an action that is refused for this risk. The refusal names it.")
+  private void acceptRisks(List<Risk> risks) {
+    risks.forEach(this::acceptRisk);
+  }
+
+  static final class RiskConverter implements ITypeConverter<Risk> {
+    @Override
+    public Risk convert(String label) {
+      return LabeledEnum.find(Risk.class, label)
+          .orElseThrow(() ->
+              new TypeConversionException(
+                  "'" + label + "' is not one of " + LabeledEnum.labels(Risk.class)));
+    }
+  }
+
   protected CommandContext(PrintStream out, PrintStream err, Map<String, String> environment) {
     this.environment = environment;
     this.out = new TerminalSafePrintStream(out);
@@ -82,6 +111,15 @@ public abstract class CommandContext {
     return environment;
   }
 
+  public AcceptedRisks acceptedRisks() {
+    return acceptedRisks;
+  }
+
+  /// Accepts a risk for the rest of the command, as `--accept-risk` does.
+  public void acceptRisk(Risk risk) {
+    acceptedRisks = acceptedRisks.with(risk);
+  }
+
   public ConnectionOptions connectionOptions() {
     return new ConnectionOptions(url, tokenFile, caFile, profile);
   }
@@ -92,9 +130,18 @@ public abstract class CommandContext {
       if (connection.exposesToken()) {
         err.println("kintsugi: warning: sending the token unencrypted to " + connection.url());
       }
-      api = new AdminApiClient(connection);
+      api = new AdminApiClient(connection, this::acceptsRefusal);
     }
     return api;
+  }
+
+  /// Shows the consequence even if it was accepted in advance, since nobody has seen it yet.
+  private boolean acceptsRefusal(Risk risk, String consequence) {
+    if (!acceptedRisks.contains(risk)) {
+      return false;
+    }
+    err.println("kintsugi: accepting the risk " + risk.label() + ": " + consequence);
+    return true;
   }
 
   /// Prints `data` if `--json` is set, otherwise runs `textPrinter`. Returns [#EXIT_OK].
@@ -112,9 +159,19 @@ public abstract class CommandContext {
   protected final int report(Exception failure) {
     var message = failure.getMessage() == null ? failure.toString() : failure.getMessage();
     var code = failure instanceof CliException cliFailure ? cliFailure.code() : "FAILED";
+    var risk =
+        failure instanceof CliException refusal
+            ? LabeledEnum.find(Risk.class, refusal.detail(Risk.DETAIL_NAME)).orElse(null)
+            : Risk.refusedBy(failure);
     err.println("kintsugi: " + message);
+    if (risk != null) {
+      err.println("To accept this risk, add --accept-risk " + risk.label());
+    }
     if (json && !printed) {
       var error = AdminApiClient.object().put("error", true).put("code", code);
+      if (risk != null) {
+        error.put(Risk.DETAIL_NAME, risk.label());
+      }
       out.println(error.put("message", message).toPrettyString());
     }
     return code.equals("USAGE") ? EXIT_USAGE : EXIT_FAILED;

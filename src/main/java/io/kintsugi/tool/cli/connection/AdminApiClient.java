@@ -4,6 +4,9 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.tool.cli.support.CliException;
 import io.kintsugi.tool.cli.support.JsonTreeParser;
 import java.io.IOException;
@@ -18,6 +21,7 @@ import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.function.BiPredicate;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
@@ -33,18 +37,27 @@ public final class AdminApiClient {
   private static final int SUCCESS_FROM = 200;
   private static final int SUCCESS_BELOW = 300;
   private static final int UNAUTHORIZED = 401;
+  private static final int CONFLICT = 409;
   private static final int SERVICE_UNAVAILABLE = 503;
 
   private final NodeConnection connection;
   private final URI base;
   private final HttpClient http;
+  private final BiPredicate<Risk, String> acceptsRisk;
 
   /// Creates a client that sends no token.
   public AdminApiClient(String url) {
     this(new NodeConnection(NodeConnection.parseUrl(url), null, null));
   }
 
+  /// Creates a client that accepts no risk.
   public AdminApiClient(NodeConnection connection) {
+    this(connection, (_, _) -> false);
+  }
+
+  /// @param acceptsRisk decides, given a risk and its consequence, whether to repeat a refused call
+  public AdminApiClient(NodeConnection connection, BiPredicate<Risk, String> acceptsRisk) {
+    this.acceptsRisk = acceptsRisk;
     this.connection = connection;
     this.base = connection.url();
     this.http = HttpClients.create(base, connection.caFile());
@@ -165,7 +178,27 @@ public final class AdminApiClient {
     return response.body();
   }
 
+  /// Sends the request, and again with each risk for which it is refused and which is accepted.
   private HttpResponse<String> exchange(HttpRequest request) {
+    var accepted = AcceptedRisks.NONE;
+    var response = exchangeOnce(request);
+    while (response.statusCode() == CONFLICT) {
+      var refusal = toException(request.method(), response);
+      var risk = LabeledEnum.find(Risk.class, refusal.detail(Risk.DETAIL_NAME)).orElse(null);
+      if (risk == null
+          || accepted.contains(risk)
+          || !acceptsRisk.test(risk, readTree(response.body()).path("message").asText())) {
+        break;
+      }
+      accepted = accepted.with(risk);
+      var separator = request.uri().getRawQuery() == null ? "?" : "&";
+      var uri = URI.create(request.uri() + separator + "accept_risk=" + accepted.labels());
+      response = exchangeOnce(HttpRequest.newBuilder(request, (_, _) -> true).uri(uri).build());
+    }
+    return response;
+  }
+
+  private HttpResponse<String> exchangeOnce(HttpRequest request) {
     try {
       return http.send(request, BodyHandlers.ofString());
     } catch (ConnectException e) {
