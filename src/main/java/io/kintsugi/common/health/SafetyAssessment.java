@@ -80,7 +80,8 @@ public final class SafetyAssessment {
   public void addBuckets(DurabilityReport report) {
     var used = report.buckets().stream().filter(bucket -> bucket.objects() > 0).toList();
     count("objects-unreadable", used, bucket -> bucket.countBelow(0));
-    count("objects-without-spare", used, b -> onlyUploads(b) ? 0 : b.countWithoutSpare());
+    count("objects-without-spare", used, b -> hasLostParity(b) ? b.countWithoutSpare() : 0);
+    count("objects-without-parity", used, b -> b.layout().m() == 0 ? b.countWithoutSpare() : 0);
     count("objects-degraded", used, bucket -> bucket.countDegraded() - bucket.countBelow(0));
     count("uploads-without-spare", used, b -> onlyUploads(b) ? b.countWithoutSpare() : 0);
     count("objects-uploading", used, bucket -> bucket.awaitingUpload().otherwiseIntact());
@@ -95,6 +96,10 @@ public final class SafetyAssessment {
       var ofNodes = nodes < 1 ? "" : ", or of " + nodes + (nodes == 1 ? " node" : " nodes");
       tolerance = "Every object survives the loss of " + ofOrigins + ofNodes + ".";
     }
+  }
+
+  private static boolean hasLostParity(BucketDurability bucket) {
+    return bucket.layout().m() > 0 && bucket.countDegraded() > 0;
   }
 
   private static boolean onlyUploads(BucketDurability bucket) {

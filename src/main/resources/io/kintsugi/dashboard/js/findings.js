@@ -11,6 +11,7 @@ const CONTROLS = Object.entries({
   'healing-off': 'enable-healing',
   'objects-unreadable': 'scan',
   'objects-without-spare': 'origins',
+  'objects-without-parity': 'origins',
   'origin-': 'origins',
   'shared-device': 'origins',
   'pool-': 'plan',

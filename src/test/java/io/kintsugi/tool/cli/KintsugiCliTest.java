@@ -538,6 +538,50 @@ class KintsugiCliTest {
     assertThat(runWithData(data, (command + " --json").split(" ", -1)).code()).isEqualTo(3);
   }
 
+  private static String healthWith(String severity, String code) {
+    return """
+    {"status": "degraded",
+     "safety": {"level": "%1$s", "findings": [{"severity": "%1$s", "code": "%2$s"}]}}
+    """
+        .formatted(severity, code);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "critical, objects-without-spare, 4",
+    "critical, tree-incomplete, 4",
+    "critical, objects-without-parity, 0",
+    "critical, pool-unwritable, 1",
+    "unknown, input-missing, 1",
+    "warning, objects-degraded, 0",
+    "lost, objects-unreadable, 3"
+  })
+  void exitCodeFollowsTheVerdict(String severity, String code, int expected) throws Exception {
+    var health = healthWith(severity, code);
+    assertThat(runWithData(health, "status").code()).isEqualTo(expected);
+    assertThat(runWithData(health, "system", "health", "--json").code()).isEqualTo(expected);
+  }
+
+  @Test
+  void oneLateAnswerDoesNotMakeTheStateUnknown() throws Exception {
+    var responses =
+        List.of(
+            new Response(200, healthWith("unknown", "input-missing")),
+            new Response(200, healthWith("info", "tasks-paused")),
+            new Response(200, CAPACITY),
+            new Response(200, "{}"));
+    assertThat(runWithResponses(responses, "status").code()).isZero();
+  }
+
+  @Test
+  void durabilityFailsOnlyIfASpareShardWasPromised() throws Exception {
+    var report = new Response(200, "{\"buckets\": [{\"survives_losses\": 0}]}");
+    var usedUp = new Response(200, healthWith("critical", "objects-without-spare"));
+    var noParity = new Response(200, healthWith("critical", "objects-without-parity"));
+    assertThat(runWithResponses(List.of(report, usedUp), "durability").code()).isEqualTo(4);
+    assertThat(runWithResponses(List.of(report, noParity), "durability").code()).isZero();
+  }
+
   @Test
   void statusShowsFindingsWithoutTheirControlCharacters() throws Exception {
     var health =

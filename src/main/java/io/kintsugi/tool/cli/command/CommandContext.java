@@ -23,6 +23,7 @@ public abstract class CommandContext {
   public static final int EXIT_FAILED = 1;
   public static final int EXIT_USAGE = 2;
   public static final int EXIT_DATA_LOSS = 3;
+  public static final int EXIT_REDUNDANCY_USED_UP = 4;
 
   private final PrintStream out;
   private final PrintStream err;

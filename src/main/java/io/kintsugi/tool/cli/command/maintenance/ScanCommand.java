@@ -3,7 +3,7 @@ package io.kintsugi.tool.cli.command.maintenance;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.tool.cli.command.Subcommand;
-import io.kintsugi.tool.cli.command.status.StatusCommand;
+import io.kintsugi.tool.cli.command.status.SafetyExitCode;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.connection.QueryString;
 import io.kintsugi.tool.cli.output.EstimateFormat;
@@ -34,7 +34,7 @@ public final class ScanCommand extends Subcommand {
     boolean lost = scan.findValuesAsText("issue_type").contains("Unrecoverable");
     if (!lost && scan.hasNonNull("issues_next")) {
       // The remaining issues may be too many to read.
-      lost = StatusCommand.isDataLost(api().get("/status/health"));
+      lost = SafetyExitCode.isDataLost(api().get("/status/health"));
     }
     return exitCodeFor(exitCodeFor(scan.path("complete").asBoolean()), lost);
   }

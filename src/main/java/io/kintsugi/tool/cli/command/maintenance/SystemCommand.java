@@ -2,6 +2,7 @@ package io.kintsugi.tool.cli.command.maintenance;
 
 import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.command.access.AuditCommand;
+import io.kintsugi.tool.cli.command.status.SafetyExitCode;
 import io.kintsugi.tool.cli.command.status.StatusCommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.output.TextTable;
@@ -43,7 +44,7 @@ public final class SystemCommand extends Subcommand {
 
   @Command(description = "Shows component health; fails if the node is unhealthy.")
   int health() {
-    var data = api().getHealth("/api/v1/health");
+    var data = SafetyExitCode.fetchHealth(() -> api().getHealth("/api/v1/health"));
     var status = data.path("status").asText();
     var table = new TextTable("COMPONENT", "STATUS", "MESSAGE").row("overall", status, "-");
     for (var component : data.path("components").properties()) {
@@ -58,7 +59,7 @@ public final class SystemCommand extends Subcommand {
     }
     printTable(data, table);
     int outcome = exitCodeFor(status.equals("healthy") || status.equals("degraded"));
-    return exitCodeFor(outcome, StatusCommand.isDataLost(data));
+    return SafetyExitCode.of(data, outcome);
   }
 
   @Command(description = "Shows the state of the catalog and its journal.")

@@ -19,7 +19,12 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
   @Override
   public Integer call() {
     var data = api().get("/api/v1/durability");
-    return exitCodeFor(printResult(data, () -> printWithWarnings(data)), hasUnreadable(data));
+    int outcome =
+        exitCodeFor(printResult(data, () -> printWithWarnings(data)), hasUnreadable(data));
+    // Only the verdict knows whether a bucket without a spare shard was promised one.
+    return data.findValuesAsText("survives_losses").contains("0")
+        ? SafetyExitCode.of(SafetyExitCode.fetchHealth(() -> api().get("/status/health")), outcome)
+        : outcome;
   }
 
   public static boolean hasUnreadable(JsonNode durability) {

@@ -27,21 +27,16 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
   @Override
   public Integer call() {
     var api = api();
-    var status = (ObjectNode) api.get("/status/health");
-    boolean failed = status.path("safety").findValuesAsText("code").contains("component-failed");
-    var timeout = Duration.ofSeconds(failed ? 1 : 5);
+    var status = (ObjectNode) SafetyExitCode.fetchHealth(() -> api.get("/status/health"));
+    var timeout = Duration.ofSeconds(SafetyExitCode.hasFailedComponent(status) ? 1 : 15);
     status.set("capacity", fetchSection(() -> api.get("/api/v1/pool/capacity", timeout)));
     status.set("durability", fetchSection(() -> api.get(DURABILITY_PATH, timeout)));
     status.set("cluster_key", fetchSection(() -> api.get(ClusterKeyCommand.PATH, timeout)));
     printResult(status, () -> print(status));
     var durability = status.path("durability");
-    return exitCodeFor(
-        exitCodeFor(!durability.has("error")),
-        isDataLost(status) || DurabilityCommand.hasUnreadable(durability));
-  }
-
-  public static boolean isDataLost(JsonNode health) {
-    return health.at("/safety/level").asText().equals("lost");
+    int outcome = exitCodeFor(!durability.has("error"));
+    return SafetyExitCode.of(
+        status, exitCodeFor(outcome, DurabilityCommand.hasUnreadable(durability)));
   }
 
   /// Prints the verdict of a health response, and each finding with its remedy.
