@@ -136,15 +136,15 @@ class KintsugiCliTest {
         """;
     try (var server = RecordingServer.http(409, refusal)) {
       var url = server.url();
-      var refused = run("--url", url, "origins", "disable", "a", "--accept-risk", "purge");
+      var refused = run("--url", url, "origins", "replace", "a", "--accept-risk", "purge");
       assertThat(refused.err()).contains("3 objects would be lost", "add --accept-risk data-loss");
       assertThat(server.requests).hasSize(1);
 
-      run("--url", url, "--accept-risk", "data-loss,purge", "origins", "disable", "a");
-      run("--url", url, "origins", "disable", "a", "--accept-risk", "data-loss");
+      run("--url", url, "--accept-risk", "data-loss,purge", "origins", "replace", "a");
+      run("--url", url, "origins", "replace", "a", "--accept-risk", "data-loss");
       assertThat(server.requests).hasSize(5);
 
-      assertThat(run("--url", url, "origins", "disable", "a", "--accept-risk", "all").err())
+      assertThat(run("--url", url, "origins", "replace", "a", "--accept-risk", "all").err())
           .contains("'all' is not one of [data-loss, ");
       assertThat(server.requests).hasSize(5);
     }
