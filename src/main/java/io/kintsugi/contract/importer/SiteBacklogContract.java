@@ -22,6 +22,12 @@ public final class SiteBacklogContract {
 
   public static final RpcMethod<TakeBacklog, BacklogEntries> TAKE_BACKLOG =
       new RpcMethod<>("catalog.call.take-backlog.v1", TakeBacklog.class, BacklogEntries.class);
+
+  /// Moves keys to [BacklogLane#FULL], where they do not wait for room. Keys that the primary may
+  /// have deleted go first.
+  public static final RpcMethod<AdmitDeletions, EmptyResponse> ADMIT_DELETIONS =
+      new RpcMethod<>("catalog.call.admit-deletions.v1", AdmitDeletions.class, EmptyResponse.class);
+
   public static final RpcMethod<GetBacklog, BacklogSummary> GET_BACKLOG =
       new RpcMethod<>("catalog.call.get-backlog.v1", GetBacklog.class, BacklogSummary.class);
 
@@ -105,19 +111,16 @@ public final class SiteBacklogContract {
   ///
   /// @param busy the ids of the entries in progress
   /// @param retry whether to end all delays first
-  /// @param admitted how many keys of each bucket to move to [BacklogLane#FULL] first
   public record TakeBacklog(
       List<BacklogOutcome> outcomes,
       Map<BacklogLane, Integer> limits,
       List<Long> busy,
       List<String> paused,
       boolean retry,
-      Map<String, Long> admitted,
       long epoch) {
     public TakeBacklog {
       outcomes = List.copyOf(outcomes);
       limits = Map.copyOf(limits);
-      admitted = Map.copyOf(admitted);
       busy = List.copyOf(busy);
       paused = List.copyOf(paused);
     }
@@ -128,6 +131,8 @@ public final class SiteBacklogContract {
       entries = List.copyOf(entries);
     }
   }
+
+  public record AdmitDeletions(String bucket, long maxKeys, long epoch) {}
 
   public record GetBacklog() {}
 

@@ -8,6 +8,7 @@ import io.kintsugi.contract.importer.ImportContract.ImportIssue;
 import io.kintsugi.contract.importer.SiteBacklogContract;
 import io.kintsugi.contract.importer.SiteBacklogContract.AbsenceRule;
 import io.kintsugi.contract.importer.SiteBacklogContract.AddBacklog;
+import io.kintsugi.contract.importer.SiteBacklogContract.AdmitDeletions;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogEntries;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogEntry;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogItem;
@@ -19,7 +20,6 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.metadata.catalog.cluster.LeaseRepository;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlRows;
@@ -126,6 +126,7 @@ final class SiteBacklogRepository {
     dispatcher.handle(SiteBacklogContract.RESET_BACKLOG, CHECK_FENCE, backlog::reset);
     dispatcher.handle(SiteBacklogContract.ADD_BACKLOG, CHECK_FENCE, backlog::add);
     dispatcher.handle(SiteBacklogContract.TAKE_BACKLOG, CHECK_FENCE, backlog::take);
+    dispatcher.handle(SiteBacklogContract.ADMIT_DELETIONS, CHECK_FENCE, backlog::admit);
     dispatcher.handle(SiteBacklogContract.GET_BACKLOG, CHECK_FENCE, _ -> backlog.summarize());
   }
 
@@ -178,14 +179,17 @@ final class SiteBacklogRepository {
               Database.useAsyncCommit(tx);
               Database.useCustomPlans(tx);
               Database.preferIndexOrder(tx);
-              return SequentialFutures.forEach(
-                      List.copyOf(request.admitted().entrySet()),
-                      keys -> Database.run(tx, ADMIT, keys.getKey(), keys.getValue()))
-                  .compose(_ -> Database.run(tx, FINISH, outcomes.encode()))
+              return Database.run(tx, FINISH, outcomes.encode())
                   .compose(_ -> Database.run(tx, RETRY, request.retry(), paused))
                   .compose(_ -> Database.run(tx, TAKE, limits.encode(), busy, paused));
             })
         .map(rows -> new BacklogEntries(SqlRows.map(rows, SiteBacklogRepository::toEntry)));
+  }
+
+  private Future<EmptyResponse> admit(AdmitDeletions request) {
+    return write(
+            request.epoch(), tx -> Database.run(tx, ADMIT, request.bucket(), request.maxKeys()))
+        .map(new EmptyResponse());
   }
 
   private Future<BacklogSummary> summarize() {

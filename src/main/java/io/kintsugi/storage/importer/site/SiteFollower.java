@@ -1,13 +1,13 @@
 package io.kintsugi.storage.importer.site;
 
+import static io.kintsugi.core.diagnostics.InvariantCheck.holds;
+
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.importer.ImportContract.HoldDecision;
 import io.kintsugi.contract.importer.ImportContract.ImportIssue;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.ImportContract.ImportSource;
 import io.kintsugi.contract.importer.ImportContract.SourceCredentials;
-import io.kintsugi.contract.importer.ReplicationContract.SiteProblem;
-import io.kintsugi.contract.importer.ReplicationContract.SiteProblemCode;
 import io.kintsugi.contract.importer.ReplicationContract.SiteProgress;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
 import io.kintsugi.contract.importer.SiteBacklogContract;
@@ -18,7 +18,6 @@ import io.kintsugi.contract.importer.SiteBacklogContract.BacklogLane;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogSummary;
 import io.kintsugi.contract.importer.SiteBacklogContract.GetBacklog;
 import io.kintsugi.contract.importer.SiteBacklogContract.ResetBacklog;
-import io.kintsugi.contract.importer.SiteBacklogContract.TakeBacklog;
 import io.kintsugi.contract.importer.SiteFeedContract;
 import io.kintsugi.contract.importer.SiteFeedContract.CursorState;
 import io.kintsugi.contract.importer.SiteFeedContract.FeedCursor;
@@ -26,18 +25,18 @@ import io.kintsugi.contract.importer.SiteFeedContract.FeedPage;
 import io.kintsugi.contract.importer.SiteFeedContract.PollChanges;
 import io.kintsugi.contract.importer.SiteFeedContract.ReplicaReport;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteChanges;
-import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.UntrustedText;
 import io.kintsugi.core.diagnostics.CrashPoint;
-import io.kintsugi.storage.importer.copy.DeletionPolicy;
-import io.kintsugi.storage.importer.copy.DeletionPolicy.Hold;
-import io.kintsugi.storage.importer.site.BacklogWorker.FeedState;
+import io.kintsugi.storage.importer.site.FollowerState.Connecting;
+import io.kintsugi.storage.importer.site.FollowerState.Following;
+import io.kintsugi.storage.importer.site.FollowerState.Idle;
+import io.kintsugi.storage.importer.site.FollowerState.Loading;
+import io.kintsugi.storage.importer.site.FollowerState.Stopped;
 import io.kintsugi.storage.importer.site.SiteComparison.Patrol;
-import io.kintsugi.storage.importer.site.SiteComparison.Scan;
 import io.kintsugi.storage.importer.source.SourceConnector;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -46,7 +45,6 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -58,8 +56,8 @@ import org.slf4j.LoggerFactory;
 /// Follows the change feed of a primary, for as long as the link's configuration stays the same.
 ///
 /// Each page of the feed goes into the backlog, in one transaction with the cursor, and
-/// [BacklogWorker] copies from there. The replica is therefore complete up to the time of its
-/// cursor or of its oldest entry, whichever is earlier.
+/// [BacklogScheduler] has it copied from there. The replica is therefore complete up to the time of
+/// its cursor or of its oldest entry, whichever is earlier.
 final class SiteFollower {
   private static final Logger LOG = LoggerFactory.getLogger(SiteFollower.class);
   private static final Duration GATHER = Duration.ofMillis(100);
@@ -96,14 +94,13 @@ final class SiteFollower {
 
   private final LeaseTerm term;
   private final ReplicaContext replica;
-  private final BacklogWorker worker;
+  private final BucketApplier buckets;
+  private final IdentityApplier identities;
+  private final BacklogScheduler scheduler;
+  private FollowerState state = new Idle();
   private BacklogSummary summary = new BacklogSummary(null, 0, null, false, List.of(), List.of());
   private long summaryExpiryNanos;
 
-  /// The position as it is stored; null if it must be read first.
-  private @Nullable String stored;
-
-  private Optional<FeedState> state = Optional.empty();
   private Patrol patrol = Patrol.START;
   private @Nullable KintsugiException failure;
   private @Nullable Instant lastContact;
@@ -117,7 +114,9 @@ final class SiteFollower {
   SiteFollower(LeaseTerm term, SourceConnector connector, Link link) {
     this.term = term;
     replica = new ReplicaContext(term, connector, link);
-    worker = new BacklogWorker(replica, () -> state);
+    buckets = new BucketApplier(replica);
+    identities = new IdentityApplier(replica);
+    scheduler = new BacklogScheduler(replica, this::feed, buckets, identities);
     summaryExpiryNanos = term.nanos();
   }
 
@@ -134,8 +133,22 @@ final class SiteFollower {
   }
 
   void start() {
+    assert holds(state instanceof Idle, "a follower starts once");
+    moveTo(new Loading());
     repeat(() -> replica.run(this::poll).otherwise(this::onFeedFailed).compose(term::timer));
     repeat(() -> term.timer(PATROL_PAUSE).compose(_ -> replica.run(this::patrol)));
+  }
+
+  private void moveTo(FollowerState next) {
+    if (state instanceof Stopped) {
+      return;
+    }
+    assert holds(state.leadsTo(next), "a follower skips no state");
+    state = next;
+  }
+
+  private Optional<FeedState> feed() {
+    return state instanceof Following following ? Optional.of(following.feed()) : Optional.empty();
   }
 
   private void repeat(Supplier<Future<?>> step) {
@@ -144,34 +157,41 @@ final class SiteFollower {
 
   /// Completes when the follower can write no more.
   Future<Void> stop() {
+    moveTo(new Stopped());
     return replica.stop();
   }
 
   /// Leaves out a held bucket, whose comparison would start over and forget its hold.
   Future<Patrol> patrol() {
     var bucket = patrol.bucket();
-    boolean skips = holds().containsKey(bucket) || isCrowded(bucket);
+    boolean skips = HoldDecisions.holds(summary).containsKey(bucket) || isCrowded(bucket);
     var at = skips ? new Patrol(bucket, null, null) : patrol;
-    return state
+    return feed()
         .filter(_ -> !summary.comparing())
         .map(feed -> new SiteComparison(replica).patrol(at, feed.cursor(), feed.upTo()))
         .orElseGet(() -> Future.succeededFuture(patrol))
         .onSuccess(next -> {
           patrol = next;
-          worker.wake();
+          scheduler.wake();
         });
   }
 
   /// Reads one page of the feed, and returns the pause before the next.
   private Future<Duration> poll() {
-    return (stored == null ? load() : refresh(false))
-        .compose(_ -> {
-          var from = Position.of(stored);
-          // While work goes on, the primary gets a report every second.
-          boolean brief = state.isEmpty() || active || worker.isBusy();
-          return readChanges(from.cursor(), brief ? SHORT_WAIT : SiteFeedContract.MAX_WAIT)
-              .compose(page -> store(from, page.changes()));
-        });
+    return switch (state) {
+      case Loading _ -> load().compose(this::pollFrom);
+      case Connecting(var stored) -> pollFrom(stored);
+      case Following(var stored, _) -> refresh(false).compose(_ -> pollFrom(stored));
+      case Idle _, Stopped _ -> throw new IllegalStateException("The follower is not running");
+    };
+  }
+
+  private Future<Duration> pollFrom(String stored) {
+    // While work goes on, the primary gets a report every second.
+    var wait = active || scheduler.isBusy() ? SHORT_WAIT : SiteFeedContract.MAX_WAIT;
+    return readChanges(
+            Position.of(stored).cursor(), state instanceof Following ? wait : Duration.ZERO)
+        .compose(page -> store(stored, page.changes()));
   }
 
   private Future<FeedPage> readChanges(@Nullable FeedCursor cursor, Duration wait) {
@@ -184,33 +204,34 @@ final class SiteFollower {
             problem == null ? null : problem.message());
     return replica
         .client
-        .changes(new PollChanges(cursor, state.isEmpty() ? 0 : wait.toMillis(), report))
+        .changes(new PollChanges(cursor, wait.toMillis(), report))
         .onSuccess(_ -> lastContact = term.clock().instant());
   }
 
-  private Future<?> load() {
+  /// Returns the stored position. If a rebuild has lost it, one is stored first.
+  private Future<String> load() {
     return refresh(true)
         .compose(found -> {
           var position = Position.of(found.position());
           patrol = position.patrol();
           if (found.position() != null) {
-            stored = found.position();
-            return Future.succeededFuture();
+            return Future.succeededFuture(found.position());
           }
           var request = new ResetBacklog(JsonCodec.encodeToString(position), term.epoch());
-          return replica
-              .write(SiteBacklogContract.RESET_BACKLOG, request)
-              .onSuccess(_ -> stored = request.position());
-        });
+          return replica.write(SiteBacklogContract.RESET_BACKLOG, request).map(request.position());
+        })
+        .onSuccess(stored -> moveTo(new Connecting(stored)));
   }
 
-  private Future<Duration> store(Position from, SiteChanges changes) {
+  private Future<Duration> store(String stored, SiteChanges changes) {
+    var from = Position.of(stored);
     var upTo = clamp(changes.upTo(), from.upTo());
+    assert holds(
+        changes.state() != CursorState.VALID || from.cursor() != null,
+        "a page continues at a cursor");
     if (summary.entries() > 2 * MAX_ENTRIES && changes.state() == CursorState.VALID) {
-      state =
-          Optional.ofNullable(from.cursor())
-              .map(at -> new FeedState(at, from.upTo(), this::isCrowded));
-      worker.wake();
+      behind = changes.keys().size() + changes.buckets().size() + changes.behind();
+      follow(stored, Objects.requireNonNull(from.cursor()), from.upTo());
       return Future.succeededFuture(MAX_RETRY);
     }
     var next =
@@ -220,33 +241,38 @@ final class SiteFollower {
           active = !items.isEmpty();
           items.stream()
               .filter(item -> item.lane() == BacklogLane.SETTINGS)
-              .forEach(item -> worker.forgetSettings(item.bucket()));
+              .forEach(item -> buckets.forget(item.bucket()));
           return replica.write(
               SiteBacklogContract.ADD_BACKLOG,
               new AddBacklog(items, replica.paused(), stored, next, term.epoch()));
         })
         .map(_ -> {
           CrashPoint.SITE_FEED_STORED.hit();
-          stored = next;
           behind = changes.behind();
-          state = Optional.of(new FeedState(changes.next(), upTo, this::isCrowded));
-          if (failure != null) {
-            LOG.info("Replication continues");
-            worker.retryNow();
-          }
-          failure = null;
-          failures = 0;
-          worker.wake();
+          follow(next, changes.next(), upTo);
           var pause = behind > 0 ? GATHER.dividedBy(10) : GATHER;
           return changes.state() == CursorState.VALID ? pause : SHORT_WAIT;
         });
+  }
+
+  private void follow(String stored, FeedCursor cursor, Instant upTo) {
+    moveTo(new Following(stored, new FeedState(cursor, upTo, this::isCrowded)));
+    if (failure != null) {
+      LOG.info("Replication continues");
+      scheduler.retryNow();
+    }
+    failure = null;
+    failures = 0;
+    scheduler.wake();
   }
 
   private Future<List<BacklogItem>> listWork(Position from, SiteChanges changes) {
     var items = new ArrayList<BacklogItem>();
     var since = from.upTo();
     boolean valid = changes.state() == CursorState.VALID && from.cursor() != null;
-    if (!valid || state.isEmpty() || (changes.identities() && replica.link.identities())) {
+    if (!valid
+        || state instanceof Connecting
+        || (changes.identities() && replica.link.identities())) {
       items.add(BacklogItem.ofBucket(BacklogLane.SETTINGS, "", since, AbsenceRule.SPARE));
     }
     if (!valid) {
@@ -277,7 +303,7 @@ final class SiteFollower {
     }
     items.removeIf(item -> !item.bucket().isEmpty() && !replica.covers(item.bucket()));
     // After a handover, the primary may have buckets of its own that are older than the cursor.
-    return (state.isEmpty()
+    return (state instanceof Connecting
             ? replica.listBucketNames(false)
             : Future.succeededFuture(List.<String>of()))
         .onSuccess(
@@ -303,8 +329,7 @@ final class SiteFollower {
 
   private Duration onFeedFailed(Throwable cause) {
     failure = KintsugiException.from(cause);
-    stored = null;
-    state = Optional.empty();
+    moveTo(new Loading());
     probedUpTo = Instant.EPOCH;
     if (failures == 0 && !replica.pass.isStopped()) {
       LOG.warn(
@@ -329,14 +354,14 @@ final class SiteFollower {
         });
   }
 
-  /// A caller who asks again at once is waiting for the time to advance, which on an idle primary
-  /// would take until the long poll ends.
+  /// On an idle primary, the time of completeness advances only when the long poll ends. A caller
+  /// who asks again at once is waiting for that, so the primary is then probed in between.
   Future<SiteProgress> status() {
     long gapMillis = (term.nanos() - askedNanos) / 1_000_000;
     askedNanos = term.nanos();
     if (gapMillis < 2_500
         && !active
-        && state.isPresent()
+        && state instanceof Following
         && probing.isComplete()
         && summary.entries() == 0) {
       probing = probe().transform(_ -> term.timer(SHORT_WAIT));
@@ -369,7 +394,7 @@ final class SiteFollower {
   /// Waits until all that a demoted primary has is here, and returns the end of its log. Fails with
   /// CONFLICT otherwise.
   Future<FeedCursor> awaitCaughtUp(Duration timeout) {
-    worker.retryNow();
+    scheduler.retryNow();
     return awaitCaughtUp(term.nanos() + timeout.toNanos());
   }
 
@@ -397,54 +422,24 @@ final class SiteFollower {
 
   /// Fails with CONFLICT if the bucket has no hold, unless the replica is full.
   Future<?> decide(HoldDecision decision) {
-    var bucket = decision.bucket();
     return refresh(true)
-        .compose(_ -> {
-          if (isFull() && decision.deletes() && !holds().containsKey(bucket)) {
-            var keys = Map.of(bucket, decision.versions());
-            var admit =
-                new TakeBacklog(
-                    List.of(), Map.of(), List.of(), List.of(), false, keys, term.epoch());
-            return replica.write(SiteBacklogContract.TAKE_BACKLOG, admit).mapEmpty();
-          }
-          var hold =
-              new DeletionPolicy("", holds().get(bucket), null).afterDecision(decision).hold();
-          var absence = decision.deletes() ? AbsenceRule.SPARE : AbsenceRule.KEEP_LOCKED;
-          var item =
-              BacklogItem.ofBucket(BacklogLane.COMPARISON, bucket, term.clock().instant(), absence);
-          return replica.add(List.of(Scan.from("", hold, 0).storeIn(item)));
-        })
-        .onSuccess(_ -> worker.retryNow());
-  }
-
-  private boolean isFull() {
-    return summary.skipped().stream().anyMatch(entry -> entry.item().lane() == BacklogLane.FULL);
-  }
-
-  private Map<String, Hold> holds() {
-    var holds = new HashMap<String, Hold>();
-    for (var entry : summary.skipped()) {
-      var hold = Scan.of(entry.item()).hold();
-      if (hold != null && hold.deletes() == null) {
-        holds.put(entry.item().bucket(), hold);
-      }
-    }
-    return holds;
+        .compose(found -> HoldDecisions.apply(replica, found, decision))
+        .onSuccess(_ -> scheduler.retryNow());
   }
 
   private SiteProgress progress() {
     var upTo = Collections.max(List.of(Position.of(summary.position()).upTo(), probedUpTo));
     upTo = Collections.min(List.of(upTo, Objects.requireNonNullElse(summary.oldest(), upTo)));
     var held = new HashMap<String, Long>();
-    holds().forEach((bucket, hold) -> held.put(bucket, hold.versions()));
+    HoldDecisions.holds(summary).forEach((bucket, hold) -> held.put(bucket, hold.versions()));
     var issues = new ArrayList<ImportIssue>();
     summary.skipped().forEach(entry -> issues.add(Objects.requireNonNull(entry.issue())));
-    var problem = findProblem(issues, !held.isEmpty());
+    var problem = ReplicaProblems.find(summary, failure, scheduler.failure(), issues);
     for (var tree : replica.trees()) {
       issues.add(
           new ImportIssue(ImportIssueCode.SETTING, tree, null, null, "Trees are not replicated."));
     }
-    for (var note : worker.identityNotes()) {
+    for (var note : identities.notes()) {
       issues.add(new ImportIssue(ImportIssueCode.RIGHTS, "", null, null, note));
     }
     boolean known = upTo.isAfter(Instant.EPOCH);
@@ -456,35 +451,5 @@ final class SiteFollower {
         summary.comparing() || !known,
         issues,
         held);
-  }
-
-  private @Nullable SiteProblem findProblem(List<ImportIssue> issues, boolean holds) {
-    if (failure == null && isFull()) {
-      return new SiteProblem(
-          SiteProblemCode.REPLICA_FULL,
-          "The replica is full and has stopped. Add an origin, purge, or let N waiting keys follow the primary with `kintsugi replication resume --confirm-deletions BUCKET:N`. "
-              + issues.getFirst().message());
-    }
-    var cause = failure != null || issues.isEmpty() ? failure : worker.failure();
-    if (cause != null) {
-      var label = cause.detail(SiteProblemCode.DETAIL);
-      var code =
-          switch (cause.code()) {
-            case AUTH_ERROR -> SiteProblemCode.REFUSED;
-            case STORAGE_ERROR, QUOTA_EXCEEDED -> SiteProblemCode.REPLICA_FULL;
-            default -> SiteProblemCode.FAILED;
-          };
-      return new SiteProblem(
-          label == null ? code : LabeledEnum.parse(SiteProblemCode.class, label),
-          UntrustedText.sanitize(cause.text()));
-    }
-    if (issues.isEmpty()) {
-      return null;
-    }
-    var first = issues.getFirst();
-    var subject = first.bucket() + (first.key() == null ? "" : "/" + first.key());
-    return new SiteProblem(
-        holds ? SiteProblemCode.DELETIONS_HELD : SiteProblemCode.INCOMPLETE,
-        (subject.isEmpty() ? "" : UntrustedText.sanitize(subject) + ": ") + first.message());
   }
 }

@@ -1,0 +1,154 @@
+package io.kintsugi.storage.importer.site;
+
+import io.kintsugi.common.throttle.TaskLimiter;
+import io.kintsugi.contract.importer.ImportContract.ImportIssue;
+import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.kintsugi.contract.importer.SiteBacklogContract.BacklogEntry;
+import io.kintsugi.contract.importer.SiteBacklogContract.BacklogItem;
+import io.kintsugi.contract.importer.SiteBacklogContract.BacklogLane;
+import io.kintsugi.contract.importer.SiteBacklogContract.BacklogOutcome;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.storage.importer.copy.BucketContext;
+import io.kintsugi.storage.importer.copy.DeletionGuard;
+import io.kintsugi.storage.importer.site.BucketApplier.OpenBucket;
+import io.kintsugi.storage.importer.site.ReplicaContext.ComparedKeys;
+import io.kintsugi.storage.importer.source.ImportFailures;
+import io.kintsugi.storage.importer.source.SourceBucket;
+import io.kintsugi.storage.importer.source.SourceVersion;
+import io.vertx.core.Future;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+
+/// Makes the versions of a replica's keys equal to the primary's.
+final class KeyApplier {
+  /// Entries whose histories have been read.
+  ///
+  /// @param settled the outcomes of those that need no transfer, or cannot have one now
+  /// @param heavy whether the histories take so much memory that no more may be read meanwhile
+  record KeyBatch(
+      List<BacklogOutcome> settled, Map<BacklogEntry, ReplicatedKey> pending, boolean heavy) {}
+
+  private final TaskLimiter feedTransfers = new TaskLimiter(BucketContext.LARGE_TRANSFERS);
+
+  /// Enough to keep the line busy while some transfers commit or wait for their first byte.
+  private final TaskLimiter foundTransfers = new TaskLimiter(2 * BucketContext.LARGE_TRANSFERS);
+
+  private final ReplicaContext replica;
+  private final BucketApplier buckets;
+
+  KeyApplier(ReplicaContext replica, BucketApplier buckets) {
+    this.replica = replica;
+    this.buckets = buckets;
+  }
+
+  /// Reads the histories for entries of one bucket, on both sites.
+  Future<KeyBatch> prepare(List<BacklogEntry> entries, FeedState state) {
+    var bucket = entries.getFirst().item().bucket();
+    var keys = entries.stream().map(entry -> entry.item().key()).toList();
+    var done = entries.stream().map(entry -> BacklogOutcomes.done(entry, state));
+    return replica
+        .readKeys(bucket, keys, state.cursor())
+        .compose(page ->
+            buckets
+                .isUnreplicated(bucket, !page.exists())
+                .map(unreplicated ->
+                    unreplicated
+                        ? new KeyBatch(done.toList(), Map.of(), false)
+                        : toBatch(entries, page)));
+  }
+
+  private static KeyBatch toBatch(List<BacklogEntry> entries, ComparedKeys page) {
+    var settled = new ArrayList<BacklogOutcome>();
+    var pending = new LinkedHashMap<BacklogEntry, ReplicatedKey>();
+    for (var entry : entries) {
+      var key = page.keys().getOrDefault(entry.item().key(), Optional.empty());
+      if (key.isPresent()) {
+        pending.put(entry, key.get());
+      } else if (page.keys().containsKey(entry.item().key())) {
+        var failure =
+            ImportFailures.issue(ImportIssueCode.REFUSED, "The key has too many versions.");
+        settled.add(BacklogOutcomes.failed(entry, failure));
+      } else {
+        // The key did not fit into the page.
+        settled.add(new BacklogOutcome(entry, 0L));
+      }
+    }
+    return new KeyBatch(settled, pending, page.heavy());
+  }
+
+  Future<BacklogOutcome> apply(BacklogEntry entry, ReplicatedKey key, FeedState state) {
+    var item = entry.item();
+    var missing =
+        key.comparison().source().stream()
+            .filter(each -> key.comparison().copyOf(each) == null)
+            .toList();
+    if (item.lane() == BacklogLane.CHANGED
+        && missing.stream().anyMatch(each -> each.sizeBytes() >= BucketContext.LARGE_BYTES)) {
+      return Future.succeededFuture(BacklogOutcomes.moved(entry, BacklogLane.LARGE));
+    }
+    var issue = new AtomicReference<@Nullable ImportIssue>();
+    return buckets
+        .open(item.bucket())
+        .compose(open -> {
+          if (!open.versioned()
+              && missing.stream().anyMatch(each -> !each.id().equals(SourceVersion.NULL_ID))) {
+            throw ImportFailures.issue(
+                ImportIssueCode.CHANGED, "Its bucket has no versioning yet.");
+          }
+          return key.synchronize(contextOf(item, open, issue), item.absence());
+        })
+        .map(_ -> {
+          CrashPoint.SITE_KEY_COPIED.hit();
+          var reported = issue.get();
+          if (reported == null) {
+            return BacklogOutcomes.done(entry, state);
+          }
+
+          if (reported.code() != ImportIssueCode.CUSTOMER_KEY) {
+            buckets.forget(item.bucket());
+          }
+          var suspects = missing.isEmpty() ? key.comparison().source() : missing;
+          return BacklogOutcomes.skipped(entry, lateSince(item, suspects, state), reported);
+        });
+  }
+
+  /// Returns the time from which a skipped key counts as lag. An entry of the first copy has no
+  /// time, so it gets that of the oldest version that may be missing.
+  private static Instant lateSince(
+      BacklogItem item, List<SourceVersion> suspects, FeedState state) {
+    if (item.since().isAfter(Instant.EPOCH)) {
+      return item.since();
+    }
+    return suspects.stream()
+        .map(SourceVersion::modified)
+        .filter(time -> time.isAfter(Instant.EPOCH) && time.isBefore(state.upTo()))
+        .min(Instant::compareTo)
+        .orElse(Instant.EPOCH);
+  }
+
+  private BucketContext contextOf(
+      BacklogItem item, OpenBucket open, AtomicReference<@Nullable ImportIssue> firstIssue) {
+    var name = item.bucket();
+    var applied = open.applied();
+    var source = new SourceBucket(replica.term, replica.downloads.within(name));
+    source.configure(open.versioned(), applied.locks());
+    var guard = new DeletionGuard(replica.pass, name, "", () -> Future.succeededFuture(""), false);
+    return new BucketContext(
+        replica.pass,
+        name,
+        source,
+        guard,
+        applied.encrypts(),
+        applied.locks(),
+        item.lane() == BacklogLane.FOUND ? foundTransfers : feedTransfers,
+        issue ->
+            firstIssue.compareAndSet(
+                null, issue.code() == ImportIssueCode.NEW_ETAG ? null : issue));
+  }
+}
