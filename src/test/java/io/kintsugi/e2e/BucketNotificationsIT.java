@@ -251,7 +251,7 @@ class BucketNotificationsIT {
     var lambda =
         LambdaFunctionConfiguration.builder()
             .lambdaFunctionArn("arn:aws:lambda:us-east-1:1:function:images")
-            .eventsWithStrings("s3:ObjectAccessed:*")
+            .eventsWithStrings("s3:ObjectAccessed:*", "s3:ObjectAcl:Put")
             .build();
     Consumer<NotificationConfiguration.Builder> valid =
         c ->
@@ -265,6 +265,7 @@ class BucketNotificationsIT {
             queue.copy(q -> q.queueArn("arn:minio:sqs::absent:webhook")),
             queue.copy(q -> q.queueArn(webhook.url())),
             queue.copy(q -> q.eventsWithStrings("s3:Typo")),
+            queue.copy(q -> q.eventsWithStrings("s3:ObjectAccessed:*")),
             queue.copy(q -> q.filter(f -> f.key(k -> k.filterRules(prefix, prefix)))))) {
       assertThatThrownBy(() ->
               s3.putBucketNotificationConfiguration(b ->

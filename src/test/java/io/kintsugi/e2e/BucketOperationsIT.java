@@ -340,9 +340,42 @@ class BucketOperationsIT {
     assertFails(404, () -> head("k"));
   }
 
-  private void startUploadIf(String key, String header, String etag) {
-    s3.createMultipartUpload(
-        b -> b.bucket(bucket).key(key).overrideConfiguration(c -> c.putHeader(header, etag)));
+  @ParameterizedTest
+  @EnumSource
+  void conditionOfAnUploadAlsoHoldsAtItsCompletion(BucketKind kind) throws Exception {
+    bucket = createBucket(kind);
+    var winner = startUploadIf("k", "If-None-Match", "*");
+    var loser = startUploadIf("k", "If-None-Match", "*");
+    var first = finishUpload(winner, "1", null);
+    assertFails(412, () -> finishUpload(loser, "x", null));
+
+    var contradicted = startUploadIf("k", "If-Match", first);
+    var outdated = startUploadIf("k", "If-Match", first);
+    assertFails(412, () -> finishUpload(contradicted, "x", MD5_OF_HELLO));
+    finishUpload(startUploadIf("k", "If-Match", first), "22", first);
+    assertFails(412, () -> finishUpload(outdated, "x", null));
+    assertThat(get("k")).isEqualTo("22");
+  }
+
+  private String startUploadIf(String key, String header, String etag) {
+    return s3.createMultipartUpload(
+            b -> b.bucket(bucket).key(key).overrideConfiguration(c -> c.putHeader(header, etag)))
+        .uploadId();
+  }
+
+  private String finishUpload(String id, String content, @Nullable String ifMatch) {
+    var part =
+        s3.uploadPart(
+            b -> b.bucket(bucket).key("k").uploadId(id).partNumber(1),
+            RequestBody.fromString(content));
+    var completed = CompletedPart.builder().partNumber(1).eTag(part.eTag()).build();
+    return s3.completeMultipartUpload(b ->
+            b.bucket(bucket)
+                .key("k")
+                .uploadId(id)
+                .ifMatch(ifMatch)
+                .multipartUpload(m -> m.parts(completed)))
+        .eTag();
   }
 
   @Test

@@ -38,6 +38,10 @@ public record EventFilter(List<String> events, String prefix, String suffix) {
         return "The event '" + UntrustedText.truncate(event, 80) + "' is not supported";
       }
     }
+    if (Stream.of(BucketEventType.values()).allMatch(type -> findName(type) == null)) {
+      return "The event '%s' never occurs here. Name one that does, such as s3:ObjectCreated:*"
+          .formatted(events.getFirst());
+    }
     if (prefix.length() > MAX_PATTERN_LENGTH || suffix.length() > MAX_PATTERN_LENGTH) {
       return "A prefix or suffix must not be longer than " + MAX_PATTERN_LENGTH + " characters";
     }

@@ -47,6 +47,10 @@ public final class ObjectContract {
   public static final Topic<CopyAbandoned> COPY_ABANDONED =
       new Topic<>("object.event.copy-abandoned.v1", CopyAbandoned.class);
 
+  /// Repeated every two seconds while a copy runs.
+  public static final Topic<CopyRunning> COPY_RUNNING =
+      new Topic<>("object.event.copy-running.v1", CopyRunning.class);
+
   /// Stores an object and responds after the commit. Send it with `requestWithBody`. Not
   /// idempotent: each request writes a new version.
   ///
@@ -148,6 +152,15 @@ public final class ObjectContract {
 
   /// Identifies an object or part copy by its request id.
   public record CopyAbandoned(String requestId) {}
+
+  /// Describes the result that a slow copy will have, for the headers of an early response.
+  ///
+  /// @param publicId the S3 version id, or null for a part or a null version
+  public record CopyRunning(
+      String requestId,
+      @Nullable String publicId,
+      @Nullable String sourcePublicId,
+      @Nullable EncryptionMode encryption) {}
 
   /// A committed object version.
   ///

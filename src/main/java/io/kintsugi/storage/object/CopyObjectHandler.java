@@ -24,6 +24,7 @@ import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.object.ObjectContract.CopyObject;
 import io.kintsugi.contract.object.ObjectContract.CopyPart;
+import io.kintsugi.contract.object.ObjectContract.CopyRunning;
 import io.kintsugi.contract.object.ObjectContract.ObjectStored;
 import io.kintsugi.contract.object.ObjectContract.PartStored;
 import io.kintsugi.core.FailureCode;
@@ -43,6 +44,7 @@ import io.kintsugi.storage.object.write.WriteJob;
 import io.kintsugi.storage.object.write.WriteJobFactory;
 import io.kintsugi.storage.object.write.WritePipeline;
 import io.vertx.core.Future;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -60,6 +62,8 @@ final class CopyObjectHandler {
   /// A copy keeps the list of all its segments only if that fits into its share of this.
   private static final long SEGMENT_LISTS_BYTES = 2 << 20;
 
+  private static final Duration ANNOUNCE_INTERVAL = Duration.ofSeconds(2);
+
   private final RuntimeEnvironment env;
   private final KeyRing keys;
   private final ObjectReaderFactory readers;
@@ -68,6 +72,9 @@ final class CopyObjectHandler {
 
   /// The copies whose callers still wait for a response.
   private final Set<String> activeRequestIds = new HashSet<>();
+
+  /// The active copies whose callers may already have been told the new version's id.
+  private final Set<String> announcedRequestIds = new HashSet<>();
 
   CopyObjectHandler(
       RuntimeEnvironment env,
@@ -94,7 +101,10 @@ final class CopyObjectHandler {
   private <A> Future<A> trackRequest(@Nullable String requestId, Future<A> response) {
     if (requestId != null) {
       activeRequestIds.add(requestId);
-      response.onComplete(_ -> activeRequestIds.remove(requestId));
+      response.onComplete(_ -> {
+        activeRequestIds.remove(requestId);
+        announcedRequestIds.remove(requestId);
+      });
     }
     return response;
   }
@@ -109,12 +119,12 @@ final class CopyObjectHandler {
   }
 
   /// The copy of a current version onto itself is conditional on the ETag that was read, so that a
-  /// concurrent overwrite or delete is not undone.
+  /// concurrent overwrite or delete is not undone. Another attempt would get another version id.
   private Future<ObjectStored> attemptCopy(CopyObject request, int attemptsLeft) {
     boolean selfCopy = request.sourceVersionId() == null && isSameKey(request);
     Supplier<Future<ObjectStored>> retry =
         () ->
-            attemptsLeft > 1
+            attemptsLeft > 1 && !announcedRequestIds.contains(request.requestId())
                 ? attemptCopy(request, attemptsLeft - 1)
                 : Future.failedFuture(
                     KintsugiException.conflict(
@@ -202,9 +212,30 @@ final class CopyObjectHandler {
     var body =
         new CopySourceBody(
             entry, sourceKey, fullRange, algorithm, request.requestId(), request.caller());
-    return writePipeline
-        .writeObject(job, body, condition, BucketEventType.COPY)
+    var stored = writePipeline.writeObject(job, body, condition, BucketEventType.COPY);
+    return announceUntil(stored, body, job, sourceId)
         .map(copy -> new ObjectStored(copy.versionId(), copy.info(), copy.publicId(), sourceId));
+  }
+
+  private <A> Future<A> announceUntil(
+      Future<A> stored, CopySourceBody body, WriteJob job, @Nullable String sourceId) {
+    var requestId = body.requestId;
+    if (requestId == null) {
+      return stored;
+    }
+    var encryption = EncryptionMetadata.mode(job.attributes().headers());
+    var timer =
+        env.every(
+            ANNOUNCE_INTERVAL,
+            () -> {
+              var target = body.target;
+              if (target != null) {
+                announcedRequestIds.add(requestId);
+                var running = new CopyRunning(requestId, target.publicId(), sourceId, encryption);
+                env.bus().publish(ObjectContract.COPY_RUNNING, running);
+              }
+            });
+    return stored.andThen(_ -> timer.cancel());
   }
 
   Future<PartStored> copyPart(CopyPart request) {
@@ -242,7 +273,7 @@ final class CopyObjectHandler {
           var body =
               new CopySourceBody(
                   entry, sourceKey, range, algorithm, request.requestId(), request.caller());
-          return writePipeline.writePart(job, body);
+          return announceUntil(writePipeline.writePart(job, body), body, job, sourceId);
         })
         .map(part ->
             new PartStored(
@@ -269,6 +300,7 @@ final class CopyObjectHandler {
     private final ChecksumCalculator calculator;
     private final @Nullable String requestId;
     private final @Nullable String caller;
+    private @Nullable ObjectDataWriter target;
 
     CopySourceBody(
         ObjectEntry entry,
@@ -310,6 +342,7 @@ final class CopyObjectHandler {
 
     @Override
     public Future<Void> writeTo(ObjectDataWriter writer, WriteMemory memory) {
+      target = writer;
       return memory
           .reserve()
           .compose(_ -> checkCallerWaiting())

@@ -73,8 +73,7 @@ final class CommandRegistry {
         server      Runs a node from MinIO's command line and variables.
 
       Run 'kintsugi help COMMAND' for its subcommands and options.
-      Exit codes: 0 success, 1 failed, 2 invalid usage, 3 data is lost,
-      4 redundancy is used up.
+      Exit codes: 0 success, 1 failed, 2 invalid usage, 3 data lost, 4 redundancy used up.
       """;
 
   /// The commands of the client. The launcher passes the others to the server's entry point.

@@ -191,6 +191,9 @@ public final class S3FakeStorage extends VerticleBase {
       return Future.succeededFuture(copy(request));
     }
     Promise<ObjectContract.ObjectStored> done = Promise.promise();
+    var running =
+        new ObjectContract.CopyRunning(String.valueOf(request.requestId()), "new", "old", null);
+    vertx.setTimer(50, _ -> env().bus().publish(ObjectContract.COPY_RUNNING, running));
     if (request.key().equals(FAULT + "slow-ever")) {
       hangingWrites.put(String.valueOf(request.requestId()), request.key());
       events.add("taken " + request.key());

@@ -126,7 +126,9 @@ class S3TimeoutTest {
       client.send(client.signedHead("PUT", "/b-1/fault/slow-ever", Digests.EMPTY_SHA256, headers));
       assertThat(client.receive().headers())
           .as("headers are sent before the outcome is known")
-          .containsEntry("transfer-encoding", "chunked");
+          .containsEntry("transfer-encoding", "chunked")
+          .containsEntry("x-amz-version-id", "new")
+          .containsEntry("x-amz-copy-source-version-id", "old");
     }
   }
 

@@ -9,6 +9,7 @@ import io.kintsugi.contract.model.object.StoredHeaders;
 import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.object.ObjectContract;
+import io.kintsugi.contract.object.ObjectContract.CopyRunning;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -30,6 +31,7 @@ import io.kintsugi.gateway.s3.protocol.S3RequestHead;
 import io.kintsugi.gateway.s3.protocol.TagSet;
 import io.kintsugi.gateway.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -46,9 +48,35 @@ public final class CopyHandlers {
   private final RuntimeEnvironment env;
   private final KeepAliveResponse keepAlive;
 
+  /// The copies in progress by request id. Each completes when the copy turns out to be slow.
+  private final Map<String, Promise<CopyRunning>> copies = new HashMap<>();
+
   public CopyHandlers(RuntimeEnvironment env, KeepAliveResponse keepAlive) {
     this.env = env;
     this.keepAlive = keepAlive;
+    env.bus().subscribe(ObjectContract.COPY_RUNNING, this::onCopyRunning);
+  }
+
+  private void onCopyRunning(CopyRunning running) {
+    var copy = copies.get(running.requestId());
+    if (copy != null) {
+      copy.tryComplete(running);
+    }
+  }
+
+  private Future<Void> respond(S3RequestContext context, Future<XmlWriter> document) {
+    var exchange = context.exchange();
+    var slow = Promise.<CopyRunning>promise();
+    copies.put(exchange.id(), slow);
+    document.onComplete(_ -> copies.remove(exchange.id()));
+    return keepAlive.respond(
+        exchange, document, slow.future().map(running -> () -> addEarlyHeaders(context, running)));
+  }
+
+  private static void addEarlyHeaders(S3RequestContext context, CopyRunning running) {
+    PutHandlers.addVersionHeader(context.exchange(), running.publicId());
+    context.exchange().addResponseHeader(SOURCE_VERSION_ID, running.sourcePublicId());
+    RequestEncryption.addResponseHeaders(context, running.encryption());
   }
 
   public Future<Void> copyObject(S3RequestContext context, S3Operation.CopyObject copy) {
@@ -72,7 +100,7 @@ public final class CopyHandlers {
               return toResult(stored.info());
             })
             .recover(CopyHandlers::translateDeleteMarker);
-    return keepAlive.respond(context.exchange(), response);
+    return respond(context, response);
   }
 
   private static boolean isSelfCopy(S3Operation.CopyObject copy) {
@@ -194,7 +222,7 @@ public final class CopyHandlers {
               return toResult(context, stored);
             })
             .recover(CopyHandlers::translateDeleteMarker);
-    return keepAlive.respond(context.exchange(), response);
+    return respond(context, response);
   }
 
   /// Abandons the copy if the client gives up, so that it cannot overwrite the client's next write.

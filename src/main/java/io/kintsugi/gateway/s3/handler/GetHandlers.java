@@ -166,8 +166,7 @@ public final class GetHandlers {
         .mapEmpty();
   }
 
-  /// Evaluates the conditions of CreateMultipartUpload, which MinIO's clients do not repeat when
-  /// they complete the upload.
+  /// Refuses an upload whose condition is not met at the start. The completion checks it again.
   public Future<?> requireUploadCondition(
       S3RequestContext context, S3Operation.CreateUpload create) {
     var condition = ReadPreconditions.parseWriteCondition(context.head());

@@ -5,11 +5,11 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.model.checksum.ObjectChecksum;
 import io.kintsugi.contract.model.object.ChecksumScheme;
 import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.model.object.UploadCondition;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.s3.auth.PayloadSigningMode;
 import io.kintsugi.gateway.s3.http.BufferedRequestBody;
-import io.kintsugi.gateway.s3.http.KeepAliveResponse;
 import io.kintsugi.gateway.s3.http.S3RequestContext;
 import io.kintsugi.gateway.s3.protocol.ChecksumHeaders;
 import io.kintsugi.gateway.s3.protocol.DeletePreconditions;
@@ -37,19 +37,22 @@ public final class MultipartHandlers {
   private static final String MAX_KEY_SUFFIX = Character.toString(Character.MAX_CODE_POINT);
 
   private final RuntimeEnvironment env;
-  private final KeepAliveResponse keepAlive;
 
-  public MultipartHandlers(RuntimeEnvironment env, KeepAliveResponse keepAlive) {
+  public MultipartHandlers(RuntimeEnvironment env) {
     this.env = env;
-    this.keepAlive = keepAlive;
   }
 
   public Future<Void> create(S3RequestContext context, S3Operation.CreateUpload create) {
     var info =
         ObjectHeaders.parseUploadInfo(context.head(), env.clock().instant())
             .withAttributes(NewVersionAttributes.of(context));
+    var condition = ReadPreconditions.parseWriteCondition(context.head());
     return NewObjectEncryption.createUpload(
-            env, create.bucket(), create.key(), info, RequestEncryption.forNewObject(context))
+            env,
+            create.bucket(),
+            create.key(),
+            UploadCondition.OBJECT.addTo(info, condition),
+            RequestEncryption.forNewObject(context))
         .onSuccess(upload -> respondCreated(context, create, upload))
         .mapEmpty();
   }
@@ -72,6 +75,8 @@ public final class MultipartHandlers {
             .put("UploadId", upload.uploadId()));
   }
 
+  /// A completion is one transaction and moves no data. It sends no early 200, which could not name
+  /// the new version.
   public Future<Void> complete(S3RequestContext context, S3Operation.CompleteUpload complete) {
     return readCompletion(context, complete, ReadPreconditions.parseWriteCondition(context.head()))
         .compose(request -> {
@@ -87,7 +92,7 @@ public final class MultipartHandlers {
                     return completeResult(
                         context, complete, info.etag(), ObjectChecksum.fromHeaders(info.headers()));
                   });
-          return keepAlive.respond(context.exchange(), response);
+          return response.onSuccess(xml -> context.exchange().respond(200, xml)).mapEmpty();
         });
   }
 

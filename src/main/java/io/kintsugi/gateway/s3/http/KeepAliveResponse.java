@@ -18,7 +18,23 @@ public final class KeepAliveResponse {
   }
 
   public Future<Void> respond(S3Exchange exchange, Future<XmlWriter> document) {
-    var timer = env.every(interval, exchange::sendKeepAlive);
+    return respond(exchange, document, Future.succeededFuture(() -> {}));
+  }
+
+  /// Sends no early response until the result is known well enough to describe it.
+  ///
+  /// @param addHeaders supplies the step that adds the headers of an early response
+  public Future<Void> respond(
+      S3Exchange exchange, Future<XmlWriter> document, Future<Runnable> addHeaders) {
+    var timer =
+        env.every(
+            interval,
+            () -> {
+              if (addHeaders.succeeded()) {
+                addHeaders.result().run();
+                exchange.sendKeepAlive();
+              }
+            });
     return document
         .onComplete(_ -> timer.cancel())
         .onSuccess(xml -> exchange.respond(200, xml))

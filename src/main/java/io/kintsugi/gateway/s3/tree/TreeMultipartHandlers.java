@@ -3,6 +3,7 @@ package io.kintsugi.gateway.s3.tree;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadLocation;
 import io.kintsugi.contract.model.checksum.ObjectChecksum;
+import io.kintsugi.contract.model.object.UploadCondition;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.s3.handler.MultipartHandlers;
@@ -44,7 +45,10 @@ public final class TreeMultipartHandlers {
   }
 
   Future<Void> create(S3RequestContext context, S3Operation.CreateUpload create) {
-    var info = ObjectHeaders.parseUploadInfo(context.head(), env.clock().instant());
+    var info =
+        UploadCondition.TREE_FILE.addTo(
+            ObjectHeaders.parseUploadInfo(context.head(), env.clock().instant()),
+            ReadPreconditions.parseWriteCondition(context.head()));
     return staging
         .create(
             context.authenticated().principal(), stagingKey(create.bucket(), create.key()), info)
@@ -113,7 +117,12 @@ public final class TreeMultipartHandlers {
                   .request(CatalogMultipartContract.COMPLETE_UPLOAD, request)
                   .compose(staged ->
                       staging
-                          .publish(located.result(), staged, condition, context.caller())
+                          .publish(
+                              located.result(),
+                              staged,
+                              UploadCondition.TREE_FILE.combine(
+                                  staged.info().attributes(), condition),
+                              context.caller())
                           .map(stored ->
                               MultipartHandlers.completeResult(
                                   context,

@@ -17,6 +17,7 @@ import io.kintsugi.contract.model.object.ChecksumScheme;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.StoredHeaders;
+import io.kintsugi.contract.model.object.UploadCondition;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.UploadCompleted;
@@ -211,13 +212,15 @@ public final class MultipartCompleter {
     return DeletePlan.lock(tx, locked.bucket(), key, env)
         .compose(plan -> {
           var info = toObjectInfo(locked, etag);
-          var transition = plan.admit(request.key(), info, request.condition());
+          var condition = UploadCondition.OBJECT.combine(attributes, request.condition());
+          var transition = plan.admit(request.key(), info, condition);
           return write(tx, locked, plan, transition, toNewVersion(locked, transition, info));
         });
   }
 
   private ObjectInfo toObjectInfo(LockedUpload locked, String etag) {
-    var info = MultipartUploadRepository.toUpload(locked.upload()).info();
+    var upload = MultipartUploadRepository.toUpload(locked.upload());
+    var info = UploadCondition.OBJECT.removeFrom(upload.info());
     var checksum =
         MultipartChecksum.resolve(
             locked.request(), ChecksumScheme.fromHeaders(info.headers()), locked::checksumOf);

@@ -81,6 +81,11 @@ public final class ObjectDataWriter implements UploadTarget {
     etagHasher = new EtagHasher(context.env(), encryptor == null || !encryptor.hashesPlaintext());
   }
 
+  /// Returns the S3 version id that the object will have, or null for a part or a null version.
+  public @Nullable String publicId() {
+    return job.isPart() || !"Enabled".equals(bucket.versioning()) ? null : versionId.toString();
+  }
+
   @Override
   public Future<Void> open() {
     return openFor(job.storedBytes() - offset);
