@@ -19,6 +19,9 @@ public record JournalFileName(long instanceId, long number, boolean snapshot) {
   /// Stands in for the membership file while that is being replaced.
   public static final String SPARE_MEMBERSHIP_PATH = MEMBERSHIP_PATH + ".spare";
 
+  /// Holds the new marker while the old one is overwritten in place.
+  public static final String SPARE_MARKER_PATH = DIRECTORY + "/marker.spare";
+
   /// Occupies space that the journal can use when a disk is full.
   public static final String BALLAST_PATH = DIRECTORY + "/ballast";
 

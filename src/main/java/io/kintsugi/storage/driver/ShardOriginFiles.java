@@ -31,6 +31,7 @@ public final class ShardOriginFiles {
           WRITE_TEST,
           JournalFileName.MEMBERSHIP_PATH,
           JournalFileName.SPARE_MEMBERSHIP_PATH,
+          JournalFileName.SPARE_MARKER_PATH,
           JournalFileName.BALLAST_PATH);
 
   private ShardOriginFiles() {}

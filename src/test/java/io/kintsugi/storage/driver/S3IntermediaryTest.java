@@ -10,6 +10,7 @@ import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerRequest;
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.function.Predicate;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterAll;
@@ -82,6 +83,29 @@ class S3IntermediaryTest {
               });
           return true;
         };
+  }
+
+  /// SeaweedFS sorts `a/` before `a.txt`, so it omits the directory from the next page.
+  @Test
+  void listingKeepsDirectoriesOfAServerThatAProxyHides() throws Exception {
+    server.interceptor =
+        request -> {
+          var key = "p/d/a/".equals(request.getParam("prefix")) ? "p/d/a/x" : "p/d/b";
+          var item =
+              "<Contents><Key>%s</Key><Size>1</Size><LastModified>2027-01-01T00:00:00Z</LastModified></Contents>"
+                  .formatted(key);
+          boolean exists = List.of("p/d/", "p/d/a/").contains(request.getParam("prefix"));
+          FakeS3.respond(
+              request,
+              200,
+              "<ListBucketResult><IsTruncated>false</IsTruncated>"
+                  + (exists ? item : "")
+                  + "</ListBucketResult>");
+          return true;
+        };
+    assertThat(driver.list("d", "a.txt", 10).entries())
+        .extracting(StorageDriver.Entry::key)
+        .containsExactly("a/", "b");
   }
 
   @Test

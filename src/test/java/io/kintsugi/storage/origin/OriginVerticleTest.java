@@ -22,6 +22,7 @@ import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.OriginMarker;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
@@ -99,6 +100,24 @@ class OriginVerticleTest {
     fixture.start();
     assertThat(state("disk-1").marker()).isEqualTo(MarkerState.OURS);
     assertThat(Files.readAllBytes(marker)).isEqualTo(complete);
+  }
+
+  /// An SFTP server that cannot rename has its marker overwritten in place.
+  @Test
+  void markerTornByAReplacementIsRestoredFromItsSpare() throws Exception {
+    fixture.stop(fixture.origin("disk-1").start());
+    var marker = fixture.root("disk-1").resolve(OriginMarker.FILE_NAME);
+    var spare = fixture.root("disk-1").resolve(JournalFileName.SPARE_MARKER_PATH);
+    var complete = Files.readAllBytes(marker);
+    Files.createDirectories(fixture.root("disk-1").resolve(JournalFileName.DIRECTORY));
+    Files.write(spare, complete);
+    Files.write(marker, Arrays.copyOf(complete, complete.length / 2));
+
+    fixture.start();
+
+    assertThat(state("disk-1").marker()).isEqualTo(MarkerState.OURS);
+    assertThat(marker).hasBinaryContent(complete);
+    assertThat(spare).doesNotExist();
   }
 
   /// The process that wrote it may have crashed before flushing.

@@ -69,7 +69,7 @@ final class S3BucketOperations {
   private volatile boolean rangeCopySupported;
 
   private volatile boolean regionRequested;
-  private volatile boolean seaweedFs;
+  private volatile String server = "";
 
   /// Multipart uploads whose abort failed: upload id to file name.
   private final Map<String, String> pendingAborts = new ConcurrentHashMap<>();
@@ -122,10 +122,16 @@ final class S3BucketOperations {
     return lastNotFoundNanos - nanos <= 0;
   }
 
-  /// Returns whether the last listing came from SeaweedFS, which has real directories. It sorts
-  /// them without their trailing slash, and keeps an empty one for a while.
+  /// Returns whether the last listing came from SeaweedFS, which keeps an empty directory for a
+  /// while.
   boolean hasRealDirectories() {
-    return seaweedFs;
+    return server.startsWith("SeaweedFS");
+  }
+
+  /// Returns whether the last listing came from a server that is known to sort by key. Any other
+  /// may be SeaweedFS behind a proxy, which sorts directories without their trailing slash.
+  boolean isKnownToSortByKey() {
+    return server.startsWith("AmazonS3") || server.startsWith("MinIO");
   }
 
   boolean supportsRangeCopy() {
@@ -343,7 +349,7 @@ final class S3BucketOperations {
             .withQuery("encoding-type", "url")
             .withQuery(params);
     var response = requireSuccess(directory, sendListRequest(directory, request));
-    seaweedFs = response.header("server").startsWith("SeaweedFS");
+    server = response.header("server");
     var listing = parse(directory, response, S3ResponseParser::parseListing);
     if (listing.token() != null && listing.token().equals(params.get("continuation-token"))) {
       throw DriverException.io(directory, "the server repeats its continuation token");

@@ -69,7 +69,7 @@ final class S3DirectoryLister {
       add(listing);
       token = listing.token();
     } while (token != null && countSettled() <= limit);
-    if (bucket.hasRealDirectories()) {
+    if (!bucket.isKnownToSortByKey()) {
       addDirectoriesBeforeCursor();
     }
     requireDirectoryExists();
@@ -83,7 +83,7 @@ final class S3DirectoryLister {
   /// Returns the number of entries before which no further response can insert any. A server that
   /// sorts by name returns `a/` before `a.txt`.
   private int countSettled() {
-    if (!bucket.hasRealDirectories()) {
+    if (bucket.isKnownToSortByKey()) {
       return entries.size();
     }
     var lastName = entries.values().stream().map(Entry::name).max(Utf8Order.COMPARATOR);

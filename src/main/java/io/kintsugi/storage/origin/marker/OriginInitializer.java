@@ -289,6 +289,12 @@ public final class OriginInitializer {
           if (result.isAnswered()) {
             liveConfig.recordProbeDuration(env.nanos() - startNanos);
           }
+          if (result.observation()
+                  instanceof Observation.MarkerFound(OriginMarker.Decoded.Unreadable _)
+              && keyState.restoreTornMarker()) {
+            return ShardOriginProbeResult.probe(
+                driver, attempt.cluster().clusterId(), markerDecoder);
+          }
           // The files of an encrypted origin do not show which store they belong to.
           return result.observation().equals(ONLY_DATA) && keyState.hasForeignSpare()
               ? result.withObservation(new Observation.OtherStore())

@@ -180,8 +180,13 @@ public final class OriginKeyState {
       if (!(e.error() instanceof DriverError.Misconfigured)) {
         throw e;
       }
-      backend.rewriteSmall(OriginMarker.FILE_NAME, bytes);
+      SpareMarker.rewrite(backend, bytes);
     }
+  }
+
+  /// Returns whether a marker that a crash has torn was restored. Blocks.
+  boolean restoreTornMarker() throws DriverException {
+    return SpareMarker.restore(backend, keys);
   }
 
   /// Stores the ring a second time, so that `extract` can do without the marker. Blocks.
