@@ -59,7 +59,7 @@ class StopWhileStartingIT {
   @Test
   @Timeout(180)
   void startsOverStaleFilesOnceTheDatabaseIsUp(@TempDir Path data) throws Exception {
-    for (var name : List.of("format-4", "postgres.uri", "origin-owner", "cluster.key.draft")) {
+    for (var name : List.of("format-5", "postgres.uri", "origin-owner", "cluster.key.draft")) {
       Files.createFile(data.resolve(name));
     }
     Files.writeString(data.resolve("node.lock"), "process 1\n");

@@ -8,6 +8,7 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.Nulls;
 import com.hazelcast.instance.BuildInfoProvider;
+import io.kintsugi.common.sql.CompatibilityLevel;
 import io.kintsugi.contract.ContractReflection;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.bus.RpcMethod;
@@ -27,6 +28,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -76,7 +79,18 @@ class MessageCompatibilityTest {
       describer.addRoot("stored " + type.getSimpleName(), type);
     }
     PreviousRelease.assertCompatible(
-        "messages.txt", describer.entries(), MessageComparison::compare);
+        "messages.txt", describer.entries(), MessageCompatibilityTest::compare);
+  }
+
+  /// After a full stop, no bus message passes between the releases. Stored records still do.
+  private static Set<Incompatibility> compare(
+      Map<String, String> previous, Map<String, String> current) {
+    var shared = new TreeMap<>(previous);
+    int level = Integer.parseInt(requireNonNull(previous.get("level")));
+    if (CompatibilityLevel.isTooOld(level, CompatibilityLevel.CURRENT)) {
+      shared.keySet().removeIf(key -> key.matches("root (?!stored |journal ).*"));
+    }
+    return MessageComparison.compare(shared, current);
   }
 
   private static Class<?> findClass(String name) throws IOException, ClassNotFoundException {

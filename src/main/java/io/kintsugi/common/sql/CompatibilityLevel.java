@@ -3,9 +3,9 @@ package io.kintsugi.common.sql;
 /// Numbers the releases that change the schema, a bus message or a stored format. Builds whose
 /// levels differ by at most one can run side by side and replace each other (ADR 19).
 public final class CompatibilityLevel {
-  /// The first migration of a release writes the same number to `database_identity.level`. Level 2
-  /// was skipped, because 1.0.0-rc.2 would destroy retained and shared data.
-  public static final int CURRENT = 3;
+  /// The first migration of a release writes the same number to `database_identity.level`. A
+  /// release that needs a full stop skips a level.
+  public static final int CURRENT = 5;
 
   private CompatibilityLevel() {}
 

@@ -13,7 +13,7 @@ import java.util.Optional;
 ///
 /// @param found the format of the refused data
 public record FormatMismatch(int found) {
-  public static final int CURRENT = 4;
+  public static final int CURRENT = 5;
 
   /// The format of 1.0.0-rc.2. A node upgrades it in place, so that this release refuses the store.
   public static final int OLDEST_READABLE = 3;

@@ -73,7 +73,7 @@ final class CommandRegistry {
         server      Runs a node from MinIO's command line and variables.
 
       Run 'kintsugi help COMMAND' for its subcommands and options.
-      Exit codes: 0 success, 1 failed, 2 invalid usage, 3 data lost, 4 redundancy used up.
+      Exit codes: 0 success, 1 failed, 2 bad usage, 3 data lost, 4 no redundancy left.
       """;
 
   /// The commands of the client. The launcher passes the others to the server's entry point.

@@ -21,15 +21,15 @@ class FormatStampTest {
       strings = {
         "kintsugi.toml cluster.key tls/cert.pem lost+found/x",
         // First starts that were interrupted.
-        "format-4",
-        "format-4 node.lock postgres/password",
+        "format-5",
+        "format-5 node.lock postgres/password",
         // A copy of a current database.
-        "postgres/format-4 postgres/port"
+        "postgres/format-5 postgres/port"
       })
   void preparedDirectoryIsStampedAndStaysUsable(String files) throws IOException {
     create(files);
     DataDirectoryLock.acquire(data).close();
-    assertThat(data.resolve("format-4")).isEmptyFile();
+    assertThat(data.resolve("format-5")).isEmptyFile();
     DataDirectoryLock.acquire(data).close();
   }
 
@@ -37,10 +37,10 @@ class FormatStampTest {
   @CsvSource({
     "node.lock,                         OLDER_FORMAT, kintsugi import",
     "cluster.key store-id,              OLDER_FORMAT, kintsugi import",
-    "format-4 node.lock postgres/port,  OLDER_FORMAT, kintsugi import",
+    "format-5 node.lock postgres/port,  OLDER_FORMAT, kintsugi import",
     "format-2 node.lock,                OLDER_FORMAT, older store format 2",
-    "format-5,                          NEWER_FORMAT, newer store format 5",
-    "format-4 format-10 node.lock,      NEWER_FORMAT, newer store format 10"
+    "format-6,                          NEWER_FORMAT, newer store format 6",
+    "format-5 format-10 node.lock,      NEWER_FORMAT, newer store format 10"
   })
   void otherFormatIsRefusedUnchanged(String files, String code, String message) throws IOException {
     create(files);
@@ -55,11 +55,11 @@ class FormatStampTest {
   void directoryOfThePreviousReleaseIsStampedOnlyByTheUpgrade() throws IOException {
     create("format-3 node.lock postgres/format-3 postgres/port");
     DataDirectoryLock.acquire(data).close();
-    assertThat(data.resolve("format-4")).doesNotExist();
+    assertThat(data.resolve("format-5")).doesNotExist();
 
     FormatStamp.upgrade(data);
-    assertThat(data.resolve("format-4")).isEmptyFile();
-    assertThat(data.resolve("postgres/format-4")).isEmptyFile();
+    assertThat(data.resolve("format-5")).isEmptyFile();
+    assertThat(data.resolve("postgres/format-5")).isEmptyFile();
   }
 
   @Test

@@ -23,7 +23,7 @@ final class OriginMarkerTest {
         .isEqualTo(new OriginMarker.Decoded.Authentic(MARKER));
     assertThat(new String(MARKER.encode(ShardSamples.KEY), StandardCharsets.UTF_8))
         .startsWith(
-            "{\"format\":4,\"cluster_id\":\"cluster-1\",\"origin_id\":\"disk \\\"Süd\\\"\","
+            "{\"format\":5,\"cluster_id\":\"cluster-1\",\"origin_id\":\"disk \\\"Süd\\\"\","
                 + "\"incarnation\":\"0123456789abcdef\","
                 + "\"created\":\"2026-03-01T12:34:56.789Z\",\"encryption\":\"none\",\"keys\":\"\",\"key_id\":\"");
   }
@@ -43,8 +43,8 @@ final class OriginMarkerTest {
         .isEqualTo(decode(older))
         .isEqualTo(OriginMarker.decodeAnyCluster(older, KeyRing.of(ShardSamples.OTHER_KEY)))
         .isEqualTo(OriginMarker.decodeUnauthenticated(older));
-    assertThat(decode("{\"format\":5,\"unknown\":1}".getBytes(StandardCharsets.UTF_8)))
-        .isEqualTo(new OriginMarker.Decoded.OtherFormat(new FormatMismatch(5)));
+    assertThat(decode("{\"format\":6,\"unknown\":1}".getBytes(StandardCharsets.UTF_8)))
+        .isEqualTo(new OriginMarker.Decoded.OtherFormat(new FormatMismatch(6)));
   }
 
   @Test

@@ -109,7 +109,7 @@ class OriginJournalTest {
 
     fixture.catalogFenceReason = null;
     assertThat(append(FIRST, 0, "one")).isEqualTo(3);
-    assertThat(marker).content().startsWith("{\"format\":4,");
+    assertThat(marker).content().startsWith("{\"format\":5,");
   }
 
   @Test
@@ -127,7 +127,7 @@ class OriginJournalTest {
             return super.createReplacing(name, sizeBytes);
           }
         });
-    assertThat(marker).content().startsWith("{\"format\":4,");
+    assertThat(marker).content().startsWith("{\"format\":5,");
   }
 
   @Test
@@ -150,7 +150,7 @@ class OriginJournalTest {
 
     readOnly.set(false);
     assertThat(append(SECOND, 0, "two")).isEqualTo(3);
-    assertThat(marker).content().startsWith("{\"format\":4,");
+    assertThat(marker).content().startsWith("{\"format\":5,");
   }
 
   @Test

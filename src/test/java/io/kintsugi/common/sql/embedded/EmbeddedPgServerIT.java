@@ -126,7 +126,7 @@ class EmbeddedPgServerIT {
       try (var entries = Files.list(home())) {
         assertThat(entries.map(entry -> entry.getFileName().toString()))
             .containsExactlyInAnyOrder(
-                "data", "format-4", "password", "port", "server.log", "shutdown-seal");
+                "data", "format-5", "password", "port", "server.log", "shutdown-seal");
       }
     } finally {
       root.detachAppender(appender);
