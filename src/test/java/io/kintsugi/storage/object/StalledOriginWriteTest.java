@@ -3,10 +3,14 @@ package io.kintsugi.storage.object;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.contract.model.shard.ShardLocation;
+import io.kintsugi.contract.object.ObjectContract;
+import io.kintsugi.contract.object.ObjectContract.CopyRunning;
 import io.kintsugi.contract.object.ObjectContract.PartStored;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.core.FailureCode;
@@ -14,6 +18,7 @@ import io.kintsugi.storage.object.ObjectFakeOrigin.Fault;
 import io.kintsugi.storage.object.support.DataPathConfig;
 import io.vertx.core.Future;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
@@ -185,6 +190,25 @@ class StalledOriginWriteTest extends ObjectTestBase {
     fixture.put("k", ObjectFixture.randomBytes(1, LARGE));
 
     assertThat(fixture.segment("k", 0).layout()).isEqualTo(new ErasureLayout(2, 1));
+  }
+
+  @Test
+  void slowCopyAnnouncesTheVersionIdThatItWillHave() {
+    var enable = new UpdateBucket(ObjectFixture.BUCKET, null, null, null, null, null, "Enabled");
+    fixture.call(() -> fixture.env().bus().request(CatalogContract.UPDATE_BUCKET, enable));
+    var source = fixture.put("from", ObjectFixture.randomBytes(1, 200_000));
+    fixture.origins.forEach(origin -> origin.shardFlushMillis = 2_200);
+    var announced = new CopyOnWriteArrayList<CopyRunning>();
+
+    var copy =
+        fixture.call(() -> {
+          fixture.env().bus().subscribe(ObjectContract.COPY_RUNNING, announced::add);
+          return fixture.copyAsync("from", "to", null, null);
+        });
+
+    assertThat(copy.publicId()).isNotNull();
+    assertThat(announced)
+        .containsOnly(new CopyRunning("to", copy.publicId(), source.publicId(), null));
   }
 
   @Test
