@@ -1,6 +1,7 @@
 package io.kintsugi.contract.catalog;
 
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.core.bus.RpcMethod;
@@ -15,6 +16,15 @@ public final class CatalogRetainedContract {
 
   public static final RpcMethod<PurgeRetained, Purged> PURGE_RETAINED =
       new RpcMethod<>("catalog.call.purge-retained.v1", PurgeRetained.class, Purged.class, 60_000);
+
+  public static final RpcMethod<MakeUndoable, EmptyResponse> MAKE_UNDOABLE =
+      new RpcMethod<>("catalog.call.make-undoable.v1", MakeUndoable.class, EmptyResponse.class);
+
+  /// Announces that the node is about to delete or overwrite a version by inference. Its removal
+  /// then retains it for at least seven days. Does nothing unless the version is live.
+  ///
+  /// @param versionId the internal id
+  public record MakeUndoable(String bucket, String key, String versionId) {}
 
   /// Commits versions that use the data of earlier versions, for at most 1,000 distinct keys.
   ///

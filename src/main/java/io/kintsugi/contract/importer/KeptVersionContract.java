@@ -21,8 +21,8 @@ public final class KeptVersionContract {
   public static final RpcMethod<DiscardKept, KeptDiscarded> DISCARD_KEPT =
       new RpcMethod<>("catalog.call.discard-kept.v1", DiscardKept.class, KeptDiscarded.class);
 
-  /// Takes a live version out of its key's history. Fails with FORBIDDEN if its bucket has no soft
-  /// delete, or if it has a compliance lock and `evenIfLocked` is false.
+  /// Takes a live version out of its key's history. Fails with FORBIDDEN if it has a compliance
+  /// lock and `evenIfLocked` is false.
   public record KeepVersion(String bucket, String key, String versionId, boolean evenIfLocked) {}
 
   /// Lists up to 1,000 versions, in the order in which they were kept.

@@ -55,6 +55,7 @@ public enum ChangeKind {
   DATA_KEYS_REWRAPPED(ObjectChanges.DataKeysRewrapped.class),
   VERSION_SHARED(ObjectChanges.VersionShared.class),
   VERSIONS_PURGED(ObjectChanges.VersionsPurged.class),
+  VERSION_UNDOABLE(ObjectChanges.VersionUndoable.class),
   ROW_CHANGED(RowChanged.class),
 
   /// A kind written by a newer version, which this version cannot replay.

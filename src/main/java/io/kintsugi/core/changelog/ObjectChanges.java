@@ -91,6 +91,9 @@ public final class ObjectChanges {
       List<String> deletedVersionIds)
       implements VersionAdded {}
 
+  /// A live version whose removal will retain it for at least seven days, even without soft delete.
+  public record VersionUndoable(String bucket, String key, String versionId) {}
+
   /// Versions of one bucket that are no longer retained, or else an empty deleted bucket.
   public record VersionsPurged(List<String> versionIds, @Nullable Long droppedBucketSeq) {}
 

@@ -107,6 +107,9 @@ final class JournalApplier {
             row.path("marker").asBoolean(),
             row.path("null_version").asBoolean(),
             false);
+    if (row.path("undoable").asBoolean()) {
+      index.markUndoable(version.id());
+    }
     if (row.hasNonNull("deleted_seq")) {
       index.markDeleted(version.id());
       history.insert(version);
@@ -137,7 +140,7 @@ final class JournalApplier {
       case BUCKET_DELETED -> {
         var name = decode(change, BucketChanges.BucketDeleted.class).name();
         var bucket = index.buckets.remove(name);
-        if (bucket != null && bucket.retainedSince != null) {
+        if (bucket != null && bucket.mayRetain()) {
           index.addDeletedBucket(change.seq(), name, bucket);
         }
         index.bucketDeletedMillis.put(name, change.at().toEpochMilli());
@@ -154,6 +157,9 @@ final class JournalApplier {
           index.deletedBuckets.remove(body.droppedBucketSeq());
         }
       }
+      case VERSION_UNDOABLE ->
+          index.markUndoable(
+              WriteId.parse(decode(change, ObjectChanges.VersionUndoable.class).versionId()));
       case VERSION_SHARED -> share(change, decode(change, ObjectChanges.VersionShared.class));
       case OBJECT_COMMITTED -> commit(change, decode(change, ObjectChanges.ObjectCommitted.class));
       case UPLOAD_COMPLETED ->

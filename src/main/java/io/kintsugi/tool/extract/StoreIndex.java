@@ -35,6 +35,7 @@ import org.jspecify.annotations.Nullable;
 /// | `i` id `p` | The position of the version |
 /// | `i` id `d`, `i` id `dx` | None; the write was rejected, the version was deleted |
 /// | `i` id `t` | [Retention], until the deleted version is purged |
+/// | `i` id `u` | None; the version is retained even without soft delete |
 /// | `i` id `m` | The [Parts] of a version that outlive it if they are shared |
 /// | `i` id `o` write id | None; the version or part owns the write |
 /// | `i` id `w` | [SegmentWrite], whether its version is live or not |
@@ -98,6 +99,10 @@ final class StoreIndex {
     String nameOf(IndexedVersion version) {
       var next = version.uncertain() ? null : names.higherEntry(version.order());
       return requireNonNullElse(next, names.lastEntry()).getValue();
+    }
+
+    boolean mayRetain() {
+      return retainedSince != null || retaining.containsKey(prefix);
     }
 
     void retain(WriteId versionId, Instant deleted) {
@@ -223,7 +228,7 @@ final class StoreIndex {
       if (isDeleted(id)) {
         return;
       }
-      if (bucket.retainedSince == null) {
+      if (bucket.retainedSince == null && !map.containsPrefix("i" + id + "u")) {
         map.remove(keyOf(id));
       } else {
         bucket.retain(id, at);
@@ -272,6 +277,10 @@ final class StoreIndex {
   /// Records that a write was rejected. A live version has its id if the write was repeated.
   void discard(WriteId versionId) {
     map.add("i" + versionId + "d");
+  }
+
+  void markUndoable(WriteId versionId) {
+    map.add("i" + versionId + "u");
   }
 
   void markDeleted(WriteId versionId) {

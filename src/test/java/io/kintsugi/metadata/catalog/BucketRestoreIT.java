@@ -7,6 +7,7 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogRetainedContract;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.MakeUndoable;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.PurgeRetained;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.retention.BucketRestoreContract;
@@ -81,6 +82,29 @@ class BucketRestoreIT {
 
     run(to(restore.started()));
     assertThat(data()).isEqualTo(after);
+  }
+
+  @Test
+  void undoableRemovalsAreRestoredWithoutSoftDeleteOrVersioningAndTheRestoreCanBeUndone() {
+    create("inferred");
+    for (var key : List.of("changed", "deleted")) {
+      var id = catalog.put(session, bucket, key).versionId();
+      catalog.call(CatalogRetainedContract.MAKE_UNDOABLE, new MakeUndoable(bucket, key, id));
+    }
+    var good = now();
+    var before = data();
+    put("changed", "new");
+    delete("deleted");
+    var after = data();
+
+    var restore = run(to(good));
+    assertThat(counts(restore)).isEqualTo("{changed=1, removed=1, returned=1}");
+    assertThat(restore.complete()).isFalse();
+    assertThat(data()).isEqualTo(before);
+
+    run(to(restore.started()));
+    assertThat(data()).isEqualTo(after);
+    assertThat(BucketUsageAudit.countMismatches(catalog)).isZero();
   }
 
   @Test

@@ -79,6 +79,7 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
 import io.kintsugi.contract.catalog.CatalogRetainedContract;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.MakeUndoable;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.PurgeRetained;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
@@ -274,7 +275,12 @@ class CatalogRebuildIT {
               UPDATE_BUCKET, UpdateBucket.ofSoftDelete("photos", softDelete ? 600 : 0, true));
         } else if (step == 70 || step == 95) {
           RetainedVersionIT.setVersioning(catalog, "photos", step == 70 ? "Enabled" : "Suspended");
-        } else if (softDelete && step % 20 == 7) {
+        } else if (step % 20 == 3) {
+          var id = catalog.put(session(), "photos", "undoable").versionId();
+          catalog.call(
+              CatalogRetainedContract.MAKE_UNDOABLE, new MakeUndoable("photos", "undoable", id));
+          catalog.put(session(), "photos", "undoable");
+        } else if (step % 20 == 7) {
           keep(/* discard= */ step % 40 == 27);
         } else if (step % 15 == 0) {
           long seq = catalog.sql("SELECT avg(deleted_seq)::bigint FROM retained_version");

@@ -32,7 +32,9 @@ import io.kintsugi.contract.catalog.CatalogGcContract.RetireSegments;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.CreateHealRequest;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
+import io.kintsugi.contract.catalog.CatalogRetainedContract;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ClientCopy;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.MakeUndoable;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.PurgeRetained;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.Purged;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareOutcome;
@@ -61,6 +63,7 @@ import io.kintsugi.contract.model.scan.ScanTarget;
 import io.kintsugi.core.FailureCode;
 import io.vertx.core.Future;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
@@ -156,8 +159,14 @@ class RetainedVersionIT {
   }
 
   private static void runForTwoHours() {
+    runFor(Duration.ofHours(2));
+  }
+
+  private static void runFor(Duration time) {
     collect();
-    catalog.sql("INSERT INTO run_clock SELECT max(run_millis) + 7200000, max(seq) FROM run_clock");
+    catalog.sql(
+        "INSERT INTO run_clock SELECT max(run_millis) + %d, max(seq) FROM run_clock"
+            .formatted(time.toMillis()));
     collect();
   }
 
@@ -309,6 +318,46 @@ class RetainedVersionIT {
     assertThat(isLive(later)).isFalse();
   }
 
+  @ParameterizedTest
+  @ValueSource(longs = {0, 3600})
+  void undoableVersionIsRetainedForSevenDaysWhateverTheBucketsPeriod(long periodSeconds) {
+    setPeriod(periodSeconds);
+    var removed = put("removed");
+    var overwritten = put("overwritten");
+    var ofClient = put("client");
+    catalog.call(
+        CatalogRetainedContract.MAKE_UNDOABLE, new MakeUndoable(bucket, "removed", removed));
+    catalog.call(
+        CatalogRetainedContract.MAKE_UNDOABLE,
+        new MakeUndoable(bucket, "overwritten", overwritten));
+    delete("removed", null);
+    put("overwritten");
+    delete("overwritten", null);
+    delete("client", null);
+    catalog.call(DELETE_BUCKET, new DeleteBucket(bucket));
+    catalog.sql(
+        "UPDATE retained_version SET deleted_at = deleted_at - interval '1 year' WHERE bucket_id IN (SELECT bucket_id FROM bucket WHERE deleted_name = '%s')"
+            .formatted(bucket));
+
+    runFor(Duration.ofDays(6));
+    assertThat(isLive(ofClient)).isFalse();
+    assertThat(List.of(removed, overwritten)).allMatch(RetainedVersionIT::isLive);
+
+    runFor(Duration.ofDays(2));
+    assertThat(List.of(removed, overwritten)).noneMatch(RetainedVersionIT::isLive);
+  }
+
+  @Test
+  void confirmedPurgeEndsTheRetentionOfAnUndoableVersion() {
+    var id = put("k");
+    catalog.call(CatalogRetainedContract.MAKE_UNDOABLE, new MakeUndoable(bucket, "k", id));
+    put("k");
+    delete("k", null);
+
+    assertThat(purge().versions()).isEqualTo(2);
+    assertThat(usage()).isEqualTo(BucketUsage.ZERO);
+  }
+
   @Test
   void deletionByAClockThatWasAheadAgesFromItsCorrectionAndFreesItsSpace() {
     var version = put("k");
@@ -451,14 +500,25 @@ class RetainedVersionIT {
   }
 
   @Test
+  void versionIsKeptInABucketWithoutSoftDelete() {
+    setPeriod(0);
+    var id = put("k");
+    keep(catalog, new KeepVersion(bucket, "k", id, false));
+
+    assertThat(purge().versions()).isZero();
+    assertThat(isLive(id)).isTrue();
+    assertThat(discard(id).discarded()).isOne();
+    assertThat(purge().versions()).isOne();
+  }
+
+  @Test
   void keptVersionOutlastsSoftDeleteAndItsBucket() {
     var id = put("k");
     var source = current();
     keep(catalog, new KeepVersion(bucket, "k", id, false));
     setPeriod(0);
-    var copy = idOf(share(copying(source, WritePrecondition.NONE)));
-    assertThatThrownBy(() -> keep(catalog, new KeepVersion(bucket, "k", copy, false)))
-        .hasMessageContaining("soft delete");
+    share(copying(source, WritePrecondition.NONE));
+
     delete("k", null);
     catalog.call(DELETE_BUCKET, new DeleteBucket(bucket));
     runForTwoHours();

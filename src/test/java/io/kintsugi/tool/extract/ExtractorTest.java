@@ -162,6 +162,22 @@ class ExtractorTest {
   }
 
   @Test
+  void returnsUndoableRemovalsOfABucketWithoutSoftDelete() throws IOException {
+    var lost = store.put("b", "lost", "last copy");
+    var deleted = store.put("b", "deleted", "no");
+    var before = store.tick().toString();
+    store.journal(
+        ChangeKind.VERSION_UNDOABLE,
+        new ObjectChanges.VersionUndoable("b", "lost", lost.versionId()));
+    store.delete(lost);
+    store.delete(deleted);
+    store.journal(ChangeKind.BUCKET_DELETED, new BucketChanges.BucketDeleted("b"));
+
+    assertThat(files()).isEmpty();
+    assertThat(files("--at", before)).isEqualTo(Map.of("b/lost", "last copy"));
+  }
+
+  @Test
   void readsSharedDataOfADeletedBucketFromASnapshot() throws IOException {
     var data = store.writeShards("repo", "config", "good");
     var copyId = "c".repeat(32);

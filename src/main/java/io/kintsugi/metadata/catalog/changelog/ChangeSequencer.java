@@ -58,17 +58,19 @@ public final class ChangeSequencer {
       SELECT base FROM allocated
       """;
 
-  /// Deletes the versions in the CTE `removed`, and retains those of buckets with soft delete.
+  /// Deletes the versions in the CTE `removed`, and retains those that are undoable or in a bucket
+  /// with soft delete.
   public static final String MARK_DELETED =
       """
       marked AS (
-        UPDATE version v SET deleted_seq = r.seq, noncurrent = false, retained = (
+        UPDATE version v SET deleted_seq = r.seq, noncurrent = false, retained = undoable OR (
                  SELECT soft_delete_seconds FROM bucket b WHERE b.bucket_id = v.bucket_id) IS NOT NULL
           FROM removed r WHERE v.version_id = r.id AND v.deleted_seq IS NULL
-        RETURNING version_id, bucket_id, key, v.seq, deleted_seq, r.at, retained, attributes
+        RETURNING version_id, bucket_id, key, v.seq, deleted_seq, r.at, retained, attributes, undoable
       ), kept AS (
         INSERT INTO retained_version
-        SELECT version_id, bucket_id, key, seq, deleted_seq, at, attributes ->> 'import:kept' IS NOT NULL
+        SELECT version_id, bucket_id, key, seq, deleted_seq, at, attributes ->> 'import:kept' IS NOT NULL,
+               undoable
           FROM marked WHERE retained
       )
       """;

@@ -170,8 +170,13 @@ public final class SafeModeRepository {
     var rows = db.query(GARBAGE_STATS, (double) orphanGraceMillis.getAsLong(), MANY_ORPHANS);
     var purgeSoon =
         db.query(
-            "SELECT FROM bucket LEFT JOIN bucket_usage USING (bucket_id) WHERE (retained_versions > 0"
-                + " OR name IS NULL) AND coalesce(soft_delete_seconds, 0) < 86400 LIMIT 1");
+            """
+            SELECT FROM bucket b LEFT JOIN bucket_usage USING (bucket_id)
+             WHERE coalesce(soft_delete_seconds, 0) < 86400 AND CASE WHEN retained_versions > 0
+               THEN (SELECT min(deleted_seq) FROM retained_version r
+                      WHERE r.bucket_id = b.bucket_id AND NOT undoable AND NOT kept) IS NOT NULL
+               ELSE name IS NULL END LIMIT 1
+            """);
     return Future.all(deadSegments, rows, purgeSoon)
         .map(_ -> {
           var origins =

@@ -113,6 +113,7 @@ final class ChangeEventMapper {
           SEGMENT_RESTRIPED,
           DATA_KEYS_REWRAPPED,
           VERSIONS_PURGED,
+          VERSION_UNDOABLE,
           ORIGIN_LOST_MARK_SET,
           ORIGIN_RECOVERED,
           ORIGIN_SAVED,

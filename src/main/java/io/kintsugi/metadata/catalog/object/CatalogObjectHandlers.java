@@ -64,6 +64,10 @@ public final class CatalogObjectHandlers {
         SiteFeedContract.READ_SITE_CHANGES,
         CHECK_FENCE,
         request -> logReads.run(() -> SiteChangeQuery.read(databases.general(), request)));
+    dispatcher.handle(
+        CatalogRetainedContract.MAKE_UNDOABLE,
+        JOURNAL_SYNC,
+        request -> UndoableVersions.markOne(databases.general(), request));
     var kept = new KeptVersionRepository(databases.general(), dispatcher.env());
     dispatcher.handle(KeptVersionContract.KEEP_VERSION, JOURNAL_SYNC, kept::keep);
     dispatcher.handle(KeptVersionContract.LIST_KEPT, CHECK_FENCE, kept::list);
@@ -187,7 +191,7 @@ public final class CatalogObjectHandlers {
     dispatcher.handle(
         SiteBucketContract.DELETE_REPLICA_OBJECTS,
         JOURNAL_SYNC,
-        new ObjectDeleter(databases.general(), dispatcher.env(), /* byReplication= */ true)
+        new ObjectDeleter(databases.general(), dispatcher.env(), ObjectDeleter.Requester.PRIMARY)
             ::delete);
   }
 

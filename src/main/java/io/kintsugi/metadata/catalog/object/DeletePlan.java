@@ -15,6 +15,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.DeleteMarkerAdded;
 import io.kintsugi.core.changelog.ObjectChanges.VersionDeleted;
+import io.kintsugi.core.changelog.ObjectChanges.VersionUndoable;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer.NewVersion;
 import io.kintsugi.metadata.catalog.db.SqlIds;
@@ -68,6 +69,8 @@ public final class DeletePlan {
   private final List<DeletedKey> results = new ArrayList<>();
   private final Predicate<BucketUsage> admitMarker;
   private final ChangeSequencer sequencer = new ChangeSequencer();
+  private final List<UUID> undoable = new ArrayList<>();
+  private boolean removesUndoably;
   private long deletedBytes;
 
   /// Starts an empty plan.
@@ -126,6 +129,25 @@ public final class DeletePlan {
   void setVersions(RowSet<Row> heads, Map<BucketKey, VersionRef> noncurrentNulls) {
     heads.forEach(row -> stateOf(row.getString("key")).head = ObjectRowMapper.toVersionRef(row));
     noncurrentNulls.forEach((key, version) -> stateOf(key.key()).noncurrentNull = version);
+  }
+
+  /// Makes all that the plan removes from now on undoable. See [UndoableVersions].
+  void makeRemovalsUndoable() {
+    removesUndoably = true;
+  }
+
+  /// Must precede the change that removes the versions.
+  void prepareRemoval(String key, List<UUID> versionIds) {
+    if (removesUndoably) {
+      undoable.addAll(versionIds);
+      versionIds.forEach(id ->
+          sequencer.addChange(
+              ChangeKind.VERSION_UNDOABLE, new VersionUndoable(bucketName, key, SqlIds.hex(id))));
+    }
+  }
+
+  List<UUID> undoableVersions() {
+    return undoable;
   }
 
   void setCyclesMarkers(String key) {
@@ -254,6 +276,7 @@ public final class DeletePlan {
     String markerId = null;
     if (target != null) {
       var id = target.versionId();
+      prepareRemoval(request.key(), List.of(id));
       sequencer.addChange(
           ChangeKind.OBJECT_DELETED,
           new VersionDeleted(
@@ -299,6 +322,7 @@ public final class DeletePlan {
 
   void addMarker(NewVersion marker, VersionTransition transition) {
     var info = marker.info();
+    prepareRemoval(marker.key(), transition.deleted());
     sequencer.addChange(
         ChangeKind.DELETE_MARKER_ADDED,
         new DeleteMarkerAdded(

@@ -91,8 +91,7 @@ final class KeptVersionRepository {
       SqlConnection tx, KeepVersion request, LockedBucket bucket, DeletePlan plan) {
     bucket.fence().require(request.bucket(), /* byReplication= */ true);
     if (!bucket.softDelete()) {
-      throw KintsugiException.forbidden(
-          "The primary lacks this version. Turn on soft delete here, so that it can be kept.");
+      plan.makeRemovalsUndoable();
     }
     var key = request.key();
     return Database.run(tx, FIND_LIVE, request.bucket(), key, SqlIds.uuid(request.versionId()))

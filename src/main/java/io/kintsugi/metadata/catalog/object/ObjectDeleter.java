@@ -102,11 +102,21 @@ public final class ObjectDeleter {
          AND n.version_id IS NULL
       """;
 
+  /// On whose behalf a deleter works.
+  enum Requester {
+    /// A client, or an expiry rule that one has set.
+    CLIENT,
+    /// The primary of this replica.
+    PRIMARY,
+    /// The node itself, by inference.
+    NODE
+  }
+
   private record QueuedKey(DeleteKey key, long receivedNanos) {}
 
   private final Database db;
   private final RuntimeEnvironment env;
-  private final boolean byReplication;
+  private final Requester requester;
   private final ObjectLockClock lockClock;
   private final MetadataRateLimiter markerRate;
   private final RequestBatcher<QueuedKey, DeletedKey> batcher =
@@ -117,11 +127,16 @@ public final class ObjectDeleter {
   private final KeyedSerialExecutor keyQueues = new KeyedSerialExecutor();
 
   public ObjectDeleter(Database db, RuntimeEnvironment env) {
-    this(db, env, /* byReplication= */ false);
+    this(db, env, Requester.CLIENT);
   }
 
-  ObjectDeleter(Database db, RuntimeEnvironment env, boolean byReplication) {
-    this.byReplication = byReplication;
+  /// Returns a deleter whose removals are retained for at least seven days. See [UndoableVersions].
+  public static ObjectDeleter undoable(Database db, RuntimeEnvironment env) {
+    return new ObjectDeleter(db, env, Requester.NODE);
+  }
+
+  ObjectDeleter(Database db, RuntimeEnvironment env, Requester requester) {
+    this.requester = requester;
     this.db = db;
     this.env = env;
     lockClock = new ObjectLockClock(env.clock(), env::nanos);
@@ -165,7 +180,7 @@ public final class ObjectDeleter {
   private Future<DeleteResult> runTransaction(DeleteObjects request, long receivedNanos) {
     // A retry after an in-doubt commit could delete an object written since.
     return db.inTransactionAtMostOnce(tx ->
-            ObjectRowMapper.lockWritableBucket(tx, request.bucket(), byReplication)
+            ObjectRowMapper.lockWritableBucket(tx, request.bucket(), requester == Requester.PRIMARY)
                 .compose(bucket ->
                     plan(tx, bucket, request, /* expiry= */ false)
                         .compose(plan ->
@@ -229,6 +244,9 @@ public final class ObjectDeleter {
                   env,
                   expiry,
                   marker -> quotas.admitMarker(request.bucket(), marker, markerRate));
+          if (requester == Requester.NODE) {
+            plan.makeRemovalsUndoable();
+          }
           plan.setVersions(heads.result(), noncurrentNulls.result());
           cycles.result().forEach(row -> plan.setCyclesMarkers(row.getString(0)));
           noncurrent
@@ -326,6 +344,7 @@ public final class ObjectDeleter {
             superseded,
             createHeads(tx, plan),
             ObjectRowMapper.replaceHeads(tx, plan.newHeads(/* hadHead= */ true)),
+            UndoableVersions.mark(tx, plan.undoableVersions()),
             DeadSegmentMarker.releaseVersions(tx, deleted, plan.sequencer()))
         .compose(_ -> plan.sequencer().append(tx))
         .onSuccess(_ -> committing.hit());

@@ -66,7 +66,7 @@ public final class QuotaCheckQuery {
          WHERE bucket_id = bucket.bucket_id AND key = %2$s AND null_version),
        (SELECT version_id FROM version
          WHERE bucket_id = bucket.bucket_id AND key = %2$s AND noncurrent AND null_version))
-       AND bucket.soft_delete_seconds IS NULL AND coalesce(retained_references,
+       AND bucket.soft_delete_seconds IS NULL AND NOT undoable AND coalesce(retained_references,
          (SELECT retained_references FROM version WHERE version_id = v.data_id), 0) = 0
     """
         .formatted(MetadataEntries.ofVersionRow("v"), keyExpression);

@@ -43,19 +43,25 @@ public final class RetainedVersionPurger {
           + " retained_versions > 0) OR EXISTS (SELECT FROM bucket WHERE deleted_seq IS NOT NULL)";
 
   /// Selects the ended periods and, if `$2`, the unfinished requests of all buckets, or of `$1`.
+  /// Undoable versions have a period of their own, and `undoable` lists the values to purge.
   private static final String FIND_DUE =
       """
       SELECT * FROM (
-        SELECT bucket_id, through_seq, before FROM bucket b, LATERAL (
-          SELECT seq AS through_seq, now() - soft_delete_seconds * interval '1 s' AS before FROM run_clock
-           WHERE run_millis <= (SELECT max(run_millis) FROM run_clock) - coalesce(soft_delete_seconds, 0) * 1000
+        SELECT bucket_id, through_seq, before, ARRAY[period.undoable] AS undoable
+          FROM bucket b LEFT JOIN bucket_usage USING (bucket_id), LATERAL (
+            VALUES (false, soft_delete_seconds), (true, greatest(soft_delete_seconds, %s))
+          ) period(undoable, seconds), LATERAL (
+          SELECT seq AS through_seq, now() - seconds * interval '1 s' AS before FROM run_clock
+           WHERE run_millis <= (SELECT max(run_millis) FROM run_clock) - coalesce(seconds, 0) * 1000
            ORDER BY run_millis DESC LIMIT 1) due
-         WHERE deleted_seq <= through_seq OR through_seq >= (
-           SELECT min(deleted_seq) FROM retained_version r WHERE r.bucket_id = b.bucket_id AND NOT kept)
-        UNION ALL SELECT bucket_id, through_seq, before FROM bucket_purge WHERE $2) scope
+         WHERE (deleted_seq <= through_seq AND NOT period.undoable AND coalesce(retained_versions, 0) = 0)
+            OR through_seq >= (SELECT min(deleted_seq) FROM retained_version r
+                 WHERE r.bucket_id = b.bucket_id AND r.undoable = period.undoable AND NOT kept)
+        UNION ALL SELECT bucket_id, through_seq, before, '{f,t}' FROM bucket_purge WHERE $2) scope
        WHERE ($1::int IS NULL OR bucket_id = $1) AND bucket_id NOT IN (SELECT bucket_id FROM restoring_bucket)
        ORDER BY random()
-      """;
+      """
+          .formatted(UndoableVersions.PERIOD.toSeconds());
 
   /// Excludes other purges and changes of the period, but no writes.
   private static final String LOCK_BY_ID =
@@ -69,7 +75,7 @@ public final class RetainedVersionPurger {
       ), recorded AS (
         INSERT INTO bucket_purge (bucket_id, through_seq, before) SELECT * FROM scope WHERE $3 IS NULL
       )
-      SELECT * FROM scope
+      SELECT *, '{f,t}'::bool[] FROM scope
       """;
 
   private static final String END_REQUEST =
@@ -79,13 +85,14 @@ public final class RetainedVersionPurger {
   private static final String FIND_PAGE =
       """
       SELECT version_id, entries FROM (
-        SELECT *, sum(segments) OVER (ORDER BY deleted_seq) - segments AS preceding_segments FROM (
-          SELECT version_id, deleted_seq FROM retained_version
-           WHERE bucket_id = $1 AND deleted_seq <= $2 AND NOT kept
+        SELECT *, sum(segments) OVER (ROWS UNBOUNDED PRECEDING) - segments AS preceding_segments
+          FROM unnest($4::bool[]) u(wanted), LATERAL (
+          SELECT version_id FROM retained_version
+           WHERE bucket_id = $1 AND undoable = wanted AND deleted_seq <= $2 AND NOT kept
              AND (deleted_at >= $3 AND corrected_time(deleted_at) >= $3) IS NOT TRUE
            ORDER BY deleted_seq LIMIT 1000) r, LATERAL (
           SELECT segments, %s AS entries FROM version v WHERE version_id = r.version_id AND retained OFFSET 0) v) page
-       WHERE preceding_segments < 20000 ORDER BY deleted_seq
+       WHERE preceding_segments < 20000 LIMIT 1000
       """
           .formatted(MetadataEntries.ofVersionRow("v"));
 
@@ -165,7 +172,7 @@ public final class RetainedVersionPurger {
                 : purgeEach(buckets, any));
   }
 
-  /// @param lock locks the bucket, and selects its id and the limits on sequence number and time
+  /// @param lock locks the bucket, and selects a row like those of [#FIND_DUE]
   private Future<Purged> purgePage(Function<SqlConnection, Future<RowSet<Row>>> lock) {
     return db.inTransaction(tx ->
             lock.apply(tx)
@@ -180,7 +187,8 @@ public final class RetainedVersionPurger {
     int bucketId = scope.getInteger(0);
     long throughSeq = scope.getLong(1);
     Database.preferIndexOrder(tx);
-    var page = Database.run(tx, FIND_PAGE, bucketId, throughSeq, scope.getValue(2));
+    var page =
+        Database.run(tx, FIND_PAGE, bucketId, throughSeq, scope.getValue(2), scope.getValue(3));
     var empty = Database.run(tx, FIND_EMPTY_BUCKET, bucketId, throughSeq, scope.getValue(2));
     return Future.all(page, empty, tx.query("SET LOCAL enable_bitmapscan = on").execute())
         .compose(_ ->

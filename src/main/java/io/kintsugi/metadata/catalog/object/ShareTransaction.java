@@ -15,7 +15,6 @@ import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.ObjectRetention;
 import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.contract.model.object.WritePrecondition;
-import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.VersionShared;
@@ -103,6 +102,9 @@ public final class ShareTransaction {
             committedCopies.put(row.getString("key"), ObjectRowMapper.toCommitResult(row));
           }
           var plan = new DeletePlan(request.bucket(), bucket, env, /* expiry= */ false, _ -> true);
+          if (request.restore() && !bucket.softDelete()) {
+            plan.makeRemovalsUndoable();
+          }
           plan.setVersions(heads.result(), noncurrentNulls.result());
           var results = new ArrayList<LongFunction<ShareResult>>();
           for (var version : versions) {
@@ -115,11 +117,8 @@ public final class ShareTransaction {
 
   /// A restore must not destroy what it replaces, so it ignores that versioning is suspended.
   private LockedBucket withEffectiveMode(LockedBucket bucket) {
-    if (!request.restore() || bucket.softDelete()) {
+    if (!request.restore() || bucket.softDelete() || bucket.versioning() == VersioningMode.NEVER) {
       return bucket;
-    }
-    if (bucket.versioning() == VersioningMode.NEVER) {
-      throw KintsugiException.invalid("The bucket has neither versioning nor soft delete");
     }
     return new LockedBucket(
         bucket.id(),
@@ -174,6 +173,7 @@ public final class ShareTransaction {
             StoredObjectMapper.toStored(info),
             nullVersion,
             transition.deleted().stream().map(SqlIds::hex).toList());
+    plan.prepareRemoval(key, transition.deleted());
     int position = plan.sequencer().addChange(ChangeKind.VERSION_SHARED, change);
     var added = new NewVersion(id, bucket.id(), key, info, 0, List.of(), false, nullVersion);
     plan.addHead(added, dataId, transition);

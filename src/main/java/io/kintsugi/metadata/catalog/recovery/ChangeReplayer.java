@@ -199,6 +199,7 @@ public final class ChangeReplayer {
               tx, decode(change, VersionsPurged.class), new ChangeSequencer());
       case OBJECT_COMMITTED,
           VERSION_SHARED,
+          VERSION_UNDOABLE,
           OBJECT_DELETED,
           DELETE_MARKER_ADDED,
           PART_COMMITTED,

@@ -20,10 +20,12 @@ import io.kintsugi.core.changelog.ObjectChanges.SessionAdvanced;
 import io.kintsugi.core.changelog.ObjectChanges.VersionAdded;
 import io.kintsugi.core.changelog.ObjectChanges.VersionDeleted;
 import io.kintsugi.core.changelog.ObjectChanges.VersionShared;
+import io.kintsugi.core.changelog.ObjectChanges.VersionUndoable;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
 import io.kintsugi.metadata.catalog.object.SegmentRowMapper;
+import io.kintsugi.metadata.catalog.object.UndoableVersions;
 import io.kintsugi.metadata.catalog.object.WriteSessionRepository;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
@@ -36,6 +38,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.UUID;
 
 /// Consecutive changes that are replayed with a constant number of statements. They concern
 /// distinct keys, parts and sessions, so their order does not matter.
@@ -74,6 +77,7 @@ final class ReplayBatch {
   private record SessionState(long lowWatermark, boolean closed, OffsetDateTime at) {}
 
   private final Set<List<Object>> subjects = new HashSet<>();
+  private final List<UUID> undoable = new ArrayList<>();
   private final VersionReplayer versions = new VersionReplayer();
   private final VersionDeletionReplayer deletions = new VersionDeletionReplayer();
   private final SegmentRowMapper segments = new SegmentRowMapper();
@@ -86,6 +90,7 @@ final class ReplayBatch {
     return switch (ChangeKind.of(change.kind())) {
       case OBJECT_COMMITTED -> tryAdd(change, decode(change, ObjectCommitted.class));
       case VERSION_SHARED -> tryAdd(change, decode(change, VersionShared.class));
+      case VERSION_UNDOABLE -> tryAdd(decode(change, VersionUndoable.class));
       case OBJECT_DELETED -> tryAdd(change, decode(change, VersionDeleted.class));
       case DELETE_MARKER_ADDED -> tryAdd(change, decode(change, DeleteMarkerAdded.class));
       case PART_COMMITTED -> tryAdd(change, decode(change, PartCommitted.class));
@@ -106,6 +111,12 @@ final class ReplayBatch {
 
   private boolean tryAdd(Change change, VersionShared entry) {
     return tryAddVersion(change, entry, StoredObjectMapper.fromStored(entry.info()), 0);
+  }
+
+  /// Does not claim the key, so that the removal which follows joins the batch.
+  private boolean tryAdd(VersionUndoable entry) {
+    return !subjects.contains(List.<Object>of(entry.bucket(), entry.key()))
+        && undoable.add(SqlIds.uuid(entry.versionId()));
   }
 
   private boolean tryAdd(Change change, VersionDeleted entry) {
@@ -164,7 +175,7 @@ final class ReplayBatch {
   }
 
   boolean isEmpty() {
-    return subjects.isEmpty() && sessions.isEmpty();
+    return subjects.isEmpty() && sessions.isEmpty() && undoable.isEmpty();
   }
 
   /// Sends the statements without waiting for each. They run in this order.
@@ -174,6 +185,7 @@ final class ReplayBatch {
       sent.add(Database.run(tx, DELETE_REPLACED_PARTS, Arrays.copyOf(parts.values(), 3)));
       sent.add(Database.run(tx, INSERT_PARTS, parts.values()));
     }
+    sent.add(UndoableVersions.mark(tx, undoable));
     sent.add(versions.apply(tx));
     sent.add(segments.insert(tx));
     sessions.forEach((id, state) -> {

@@ -34,11 +34,15 @@ import org.jspecify.annotations.Nullable;
 final class BucketHistoryQuery {
   private static final int CHART_STEPS = 60;
 
-  /// Selects a bucket `b` by its name `$1`, with the columns that [#requireHistory] needs.
+  /// Selects a bucket `b` by its name `$1`, with the columns that [#requireHistory] needs. Like old
+  /// versions, what the node has removed by inference gives a history that may have gaps.
   static final String BUCKETS =
       """
       SELECT b.*, clock_timestamp() AS now,
-             corrected_time(CASE WHEN versioning IS NULL THEN retained_since ELSE created END) AS earliest,
+             corrected_time(CASE WHEN versioning IS NULL AND (
+               SELECT min(r.bucket_id) FROM retained_version r
+                WHERE r.bucket_id = b.bucket_id AND (undoable OR kept)) IS NULL
+               THEN retained_since ELSE created END) AS earliest,
              EXISTS (SELECT FROM import_bucket i JOIN import_task t ON t.id = i.import_id
                       WHERE i.name = b.name AND t.state <> 'cancelled') AS importing
         FROM bucket b WHERE (name = $1 OR deleted_name = $1)

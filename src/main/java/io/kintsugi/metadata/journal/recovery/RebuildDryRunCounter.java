@@ -104,6 +104,7 @@ final class RebuildDryRunCounter {
           VERSION_ATTRIBUTES_SET,
           DATA_KEYS_REWRAPPED,
           VERSIONS_PURGED,
+          VERSION_UNDOABLE,
           UNKNOWN -> {}
       // Makes the compiler check that every kind is handled.
       case null -> throw new AssertionError();
