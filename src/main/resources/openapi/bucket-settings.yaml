@@ -322,9 +322,10 @@ components:
         k: {type: integer}
         m: {type: integer}
         fits: {type: boolean, description: Whether each shard has a failure domain in service}
+        survives_losses: {type: integer, description: "Of disks, servers or other failure domains"}
         survives_group_losses: {type: [integer, "null"], description: Of nodes or zones; null on a single node}
         usable_bytes: {type: [integer, "null"], description: How much more fits now; null without a known limit}
         holds_bucket: {type: boolean, description: False if the bucket's data would exceed the empty pool}
         lowers_protection: {type: boolean, description: Compared with the bucket's present layout}
-      required: [k, m, fits, survives_group_losses, usable_bytes, holds_bucket, lowers_protection]
+      required: [k, m, fits, survives_losses, survives_group_losses, usable_bytes, holds_bucket, lowers_protection]
       additionalProperties: false

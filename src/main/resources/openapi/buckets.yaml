@@ -324,7 +324,14 @@ components:
                 additionalProperties: false
               objects: {type: integer}
               bytes: {type: integer}
-              survives_losses: {type: integer}
+              survives_losses:
+                type: integer
+                description: >-
+                  How many more disks, servers or other failure domains may fail; -1 if an object is
+                  unreadable
+              spare_shards:
+                type: integer
+                description: How many more shards the weakest object can lose, wherever they are
               survives_node_losses:
                 type: [integer, "null"]
                 description: How many more nodes may fail; null on a single node or without objects
@@ -335,8 +342,7 @@ components:
                 type: object
                 additionalProperties: {type: integer}
                 description: >-
-                  Object counts by the number of further losses tolerated; -1 means currently
-                  unreadable
+                  Object counts by the number of spare shards; -1 means currently unreadable
               awaiting_upload:
                 type: object
                 description: Objects with deferred shards, which do not count as redundancy yet
@@ -387,8 +393,7 @@ components:
         shared_devices:
           type: array
           description: >-
-            Devices that store origins of several failure domains. survives_losses counts these
-            origins separately.
+            Disks, servers and buckets that hold several origins. survives_losses counts each as one.
           items:
             type: object
             properties:

@@ -225,6 +225,11 @@ components:
         device:
           type: [string, "null"]
           description: The disk that stores a local shard origin, if known.
+        hardware:
+          type: [string, "null"]
+          description: >-
+            The disk, server or bucket on which a shard origin was last seen. Origins with the same
+            one are one failure domain.
         node:
           type: [string, "null"]
           description: The node that hosts the origin.
@@ -253,7 +258,7 @@ components:
           items:
             type: string
             enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing, budget-exhausted, stalled,
-                   keys-outdated, credential-refused, retention-conflict]
+                   keys-outdated, credential-refused, retention-conflict, cannot-flush]
           description: Conditions that restrict the origin's use, independent of its health
         traffic: {anyOf: [{$ref: "#/components/schemas/OriginTraffic"}, {type: "null"}]}
       required:
@@ -358,6 +363,11 @@ components:
         device:
           type: [string, "null"]
           description: The disk that stores a local shard origin, if known.
+        hardware:
+          type: [string, "null"]
+          description: >-
+            The disk, server or bucket on which a shard origin was last seen. Origins with the same
+            one are one failure domain.
         node:
           type: [string, "null"]
           description: The node that hosts the origin.
@@ -386,7 +396,7 @@ components:
           items:
             type: string
             enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing, budget-exhausted, stalled,
-                   keys-outdated, credential-refused, retention-conflict]
+                   keys-outdated, credential-refused, retention-conflict, cannot-flush]
           description: Conditions that restrict the origin's use, independent of its health
         origin_type: {type: string, enum: [local, nfs, smb, s3, sftp]}
         settings: {type: object, additionalProperties: {type: string}}
@@ -716,7 +726,7 @@ components:
           items:
             type: string
             enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing, budget-exhausted, stalled,
-                   keys-outdated, credential-refused, retention-conflict]
+                   keys-outdated, credential-refused, retention-conflict, cannot-flush]
           description: Conditions that restrict the origin's use, independent of its health
         reason: {type: [string, "null"]}
         consecutive_failures: {type: integer}

@@ -226,7 +226,8 @@ public final class Main {
       LayoutReport.describeClusterNode(config.shardOrigins()).forEach(System.out::println);
     } else if (!config.shardOrigins().isEmpty()) {
       int poolSize = NodeStatusReader.poolSize(node.bus(), config.shardOrigins().size());
-      LayoutReport.describe(poolSize, config.shardOrigins()).forEach(System.out::println);
+      LayoutReport.describe(poolSize, NodeStatusReader.listOrigins(node.bus()))
+          .forEach(System.out::println);
     }
     LayoutReport.describeMounts(config).forEach(System.out::println);
     if (!NodeStatusReader.awaitsRecovery(node.bus())) {

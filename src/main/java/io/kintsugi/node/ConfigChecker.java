@@ -172,7 +172,7 @@ public final class ConfigChecker {
     } else if (origins.isEmpty()) {
       lines.add("warning: no disks are configured");
     } else {
-      lines.addAll(LayoutReport.describe(origins.size(), origins));
+      lines.addAll(LayoutReport.describeConfigured(origins));
     }
     lines.addAll(LayoutReport.describeMounts(config));
     return lines;

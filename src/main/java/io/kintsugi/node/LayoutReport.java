@@ -3,6 +3,8 @@ package io.kintsugi.node;
 import io.kintsugi.common.config.NodeConfig;
 import io.kintsugi.common.filesystem.MountCheck;
 import io.kintsugi.common.filesystem.MountProbe;
+import io.kintsugi.common.health.SharedDevice;
+import io.kintsugi.common.placement.OriginHardware;
 import io.kintsugi.common.placement.PoolTopology;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -13,31 +15,30 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 
-/// Tells the operator which layout new buckets get, how many lost origins it survives, and which
-/// origins would be lost together because they are on the same device.
+/// Tells the operator which layout new buckets get, how many losses it survives, and which origins
+/// would be lost together.
 public final class LayoutReport {
   private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(2);
+  private static final String ONE_DOMAIN = "and count as one failure domain";
 
   private LayoutReport() {}
 
-  /// Returns the lines of the report.
-  ///
-  /// @param originCount the size of the pool, which includes origins added at run time
-  public static List<String> describe(int originCount, List<OriginDefinition> configured) {
-    return describe(originCount, configured, LayoutReport::findDevice);
+  /// Returns the lines of the report for a node that does not run.
+  public static List<String> describeConfigured(List<OriginDefinition> configured) {
+    return describe(configured.size(), locate(configured, LayoutReport::findDevice));
   }
 
   /// The layout of a cluster depends on the other nodes, so only shared devices are reported.
   public static List<String> describeClusterNode(List<OriginDefinition> configured) {
     var lines = new ArrayList<String>();
     lines.add("layout depends on the whole cluster; see kintsugi durability");
-    findSharedDevices(configured, LayoutReport::findDevice)
-        .forEach(paths -> lines.add(sharedDeviceWarning(paths)));
+    lines.addAll(describeShared(locate(configured, LayoutReport::findDevice), ONE_DOMAIN));
     return lines;
   }
 
@@ -59,49 +60,75 @@ public final class LayoutReport {
         .toList();
   }
 
-  public static List<String> describe(
-      int originCount, List<OriginDefinition> configured, Function<Path, Optional<String>> device) {
-    var layout = PoolTopology.defaultLayout(originCount);
+  /// Returns the lines of the report.
+  ///
+  /// @param originCount the size of the pool, which includes origins that are no longer configured
+  public static List<String> describe(int originCount, List<OriginState> origins) {
+    var topology = PoolTopology.of(origins);
+    var layout =
+        topology.limitsTolerance()
+            ? PoolTopology.defaultLayout(origins)
+            : PoolTopology.defaultLayout(originCount);
+    int losses = topology.countSurvivedLosses(layout);
+    String protection;
+    if (layout.m() == 0) {
+      protection = "no redundancy; damage is detected but cannot be repaired";
+    } else if (losses == 0) {
+      protection = "parity repairs damaged files, but a lost disk or server loses the data";
+    } else if (topology.hasGroups()) {
+      protection =
+          "new buckets survive the loss of %d of %d failure domains"
+              .formatted(losses, topology.countFailureDomains());
+    } else {
+      protection = "new buckets survive the loss of " + origins(losses);
+    }
     var lines = new ArrayList<String>();
-    lines.add(
-        "layout %s on %s: %s"
-            .formatted(
-                layout,
-                origins(originCount),
-                layout.m() == 0
-                    ? "no redundancy; damage is detected but cannot be repaired"
-                    : "new buckets survive the loss of " + origins(layout.m())));
-    for (var paths : findSharedDevices(configured, device)) {
+    lines.add("layout %s on %s: %s".formatted(layout, origins(originCount), protection));
+    lines.addAll(
+        describeShared(
+            origins,
+            topology.isSinglePointOfFailure() ? "which is a single point of failure" : ONE_DOMAIN));
+    return lines;
+  }
+
+  private static List<String> describeShared(List<OriginState> origins, String consequence) {
+    var lines = new ArrayList<String>();
+    for (var shared : SharedDevice.findAll(origins)) {
+      var members =
+          origins.stream().filter(origin -> shared.origins().contains(origin.id())).toList();
       lines.add(
-          sharedDeviceWarning(paths)
-              + (paths.size() > layout.m() ? ", which is more than the layout survives" : ""));
+          "warning: %s are on the same %s, %s"
+              .formatted(
+                  members.stream().map(OriginState::path).collect(Collectors.joining(", ")),
+                  members.getFirst().kind().isShared() ? "server" : "device",
+                  consequence));
     }
     return lines;
   }
 
-  private static String sharedDeviceWarning(List<String> paths) {
-    return "warning: %s are on the same device; its failure loses %s at once"
-        .formatted(String.join(", ", paths), origins(paths.size()));
-  }
-
-  /// Returns the groups of local origin paths that are on one device. Omits hung mounts.
-  private static List<List<String>> findSharedDevices(
+  /// Returns the states that the origins would have. The hardware of a hung mount stays unknown.
+  static List<OriginState> locate(
       List<OriginDefinition> configured, Function<Path, Optional<String>> device) {
-    var probes = new LinkedHashMap<String, MountProbe<Optional<String>>>();
+    var probes = new HashMap<String, MountProbe<Optional<String>>>();
     for (var origin : configured) {
       if (origin.kind() == OriginKind.LOCAL) {
-        var path = origin.settings().getOrDefault("path", "");
-        probes.put(path, new MountProbe<>(() -> device.apply(Path.of(path))));
+        var path = Path.of(origin.settings().getOrDefault("path", ""));
+        probes.put(origin.id(), new MountProbe<>(() -> device.apply(path)));
       }
     }
-    var pathsByDevice = new LinkedHashMap<String, List<String>>();
-    probes.forEach((path, probe) ->
-        probe
-            .await(PROBE_TIMEOUT)
-            .orElse(Optional.empty())
-            .ifPresent(
-                name -> pathsByDevice.computeIfAbsent(name, _ -> new ArrayList<>()).add(path)));
-    return pathsByDevice.values().stream().filter(paths -> paths.size() > 1).toList();
+    var states = new ArrayList<OriginState>();
+    for (var origin : configured) {
+      var probe = probes.get(origin.id());
+      var hardware =
+          probe == null
+              ? OriginHardware.ofRemote(origin)
+              : probe.await(PROBE_TIMEOUT).flatMap(found -> found).orElse(null);
+      var place = probe == null ? origin.id() : origin.settings().getOrDefault("path", "");
+      states.add(
+          OriginState.planned(origin.id(), origin.kind(), place, origin.domain(), 0, 0)
+              .withHardware(hardware));
+    }
+    return states;
   }
 
   private static String origins(int count) {

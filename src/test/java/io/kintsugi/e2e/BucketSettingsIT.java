@@ -240,9 +240,10 @@ class BucketSettingsIT extends DashboardFixture {
     admin("PUT", BUCKETS + "album/content?key=a", "new");
 
     open("buckets?bucket=album&settings=layout");
-    browser.awaitText("#layout", "Survives 2 lost disks");
+    browser.awaitText("#layout", "Survives 2 lost shards, but no lost disk");
     clickOn("#layout button");
-    browser.awaitText("dialog", "Survives 1 lost disk · 1 TB takes 1.33 TB · room for");
+    browser.awaitText(
+        "dialog", "Survives 1 lost shard, but no lost disk · 1 TB takes 1.33 TB · room for");
     clickOn("dialog [value='3+1']");
     browser.click("Change layout");
     browser.assertAccessibleInBothThemes();

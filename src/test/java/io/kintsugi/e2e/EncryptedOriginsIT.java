@@ -32,7 +32,7 @@ import software.amazon.awssdk.services.s3.model.CompletedPart;
 /// Stores marked names, metadata and content on an SMB share, an SFTP server and an S3 server, and
 /// searches everything there for the marks. Then retires the cluster key, and restores the store
 /// from those origins with the new one.
-@ExtendWith(NodeLogs.class)
+@ExtendWith({NodeLogs.class, SimulatedHardware.class})
 class EncryptedOriginsIT {
   private static final String MARK = "strictly-private";
   private static final String BUCKET = MARK + "-bucket";

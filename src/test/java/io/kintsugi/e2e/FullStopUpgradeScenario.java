@@ -61,7 +61,7 @@ import software.amazon.awssdk.services.s3.model.Tag;
 /// after the catalog has been rebuilt from the origins. An import must keep following another
 /// store. If the earlier build has an older store format, it must refuse the result without
 /// changing it.
-@ExtendWith(NodeLogs.class)
+@ExtendWith({NodeLogs.class, SimulatedHardware.class})
 // 1.0.0-rc.2 can log this while it stops. Later builds have no file cache.
 @ExpectedErrors("cacheDir has been removed")
 class FullStopUpgradeScenario {

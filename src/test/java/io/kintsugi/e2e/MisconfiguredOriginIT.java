@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// Changes an origin's identity under client load: its SSH host key, its disk and, with
 /// `-Dkintsugi.long=true`, its S3 secret (B9).
-@ExtendWith(NodeLogs.class)
+@ExtendWith({NodeLogs.class, SimulatedHardware.class})
 @Tag("long")
 class MisconfiguredOriginIT {
   private static final boolean LONG = Boolean.getBoolean("kintsugi.long");

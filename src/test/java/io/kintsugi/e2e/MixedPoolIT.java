@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// Runs the pool of the guide to mixed storage: two unequal disks, an SMB share and a slow S3
 /// server behind a proxy that counts requests.
-@ExtendWith(NodeLogs.class)
+@ExtendWith({NodeLogs.class, SimulatedHardware.class})
 class MixedPoolIT {
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
   private static final String BUCKET = "photos";

@@ -23,7 +23,7 @@ import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
 import software.amazon.awssdk.services.s3.model.S3Object;
 
 /// Adds an SFTP server and an SMB share to a running node with two disks (B1, B9).
-@ExtendWith(NodeLogs.class)
+@ExtendWith({NodeLogs.class, SimulatedHardware.class})
 class NetworkSharesIT {
   private static final String BUCKET = "shares";
   private static final Duration TIMEOUT = Duration.ofSeconds(60);

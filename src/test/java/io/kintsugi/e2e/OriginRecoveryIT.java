@@ -31,7 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// Loses the system disk, with the data directory, the configuration and the credential files, and
 /// recovers the origins and the TLS identity from one local disk (G1). The journal is on SFTP
 /// origins only.
-@ExtendWith(NodeLogs.class)
+@ExtendWith({NodeLogs.class, SimulatedHardware.class})
 class OriginRecoveryIT {
   private static final Duration TIMEOUT = Duration.ofSeconds(90);
   private static final String ORIGINS = "/api/v1/origins";

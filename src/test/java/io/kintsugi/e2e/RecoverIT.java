@@ -33,7 +33,7 @@ import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 
 /// Tests `kintsugi recover` on copies of the disks of one store, whose data directory is gone (G1).
-@ExtendWith(NodeLogs.class)
+@ExtendWith({NodeLogs.class, SimulatedHardware.class})
 class RecoverIT {
   private static final List<String> DISKS = List.of("a", "b", "c", "d");
   private static final String SECRET = "a-secret-for-recovery";

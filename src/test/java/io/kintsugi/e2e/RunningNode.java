@@ -262,7 +262,11 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
     return new ExitResult(process.exitValue(), lines);
   }
 
-  private static List<String> command(List<String> flags, String... options) {
+  private static List<String> command(List<String> flags, String... jvmOptions) {
+    var options = new ArrayList<>(List.of(jvmOptions));
+    if (SimulatedHardware.isEnabled() || flags.contains("--cluster-address")) {
+      options.add(SimulatedHardware.JVM_OPTION);
+    }
     var command = new ArrayList<String>();
     if (flags.contains(LAUNCHER)) {
       command.addAll(List.of("env", "KINTSUGI_NO_BUILD=1"));
@@ -273,7 +277,7 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(JVM_OPTIONS);
     command.addAll(List.of("-Xmx512m", "-XX:+ExitOnOutOfMemoryError"));
-    command.addAll(List.of(options));
+    command.addAll(options);
     command.addAll(
         List.of(
             ASSERTIONS,

@@ -23,7 +23,7 @@ import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 import software.amazon.awssdk.core.sync.RequestBody;
 
 /// Tests a node with six local and two S3 origins (B1).
-@ExtendWith(NodeLogs.class)
+@ExtendWith({NodeLogs.class, SimulatedHardware.class})
 class S3OriginsIT {
   private static final String BUCKET = "mixed";
   private static final int LARGE_BYTES = 1_700_000;

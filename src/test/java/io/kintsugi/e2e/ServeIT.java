@@ -147,7 +147,7 @@ class ServeIT {
   @Order(1)
   void firstStartDescribesTheLayoutAndRequiresThePrintedToken() throws Exception {
     assertThat(server.output())
-        .contains("layout 2+1 on 3 origins", "loss of 1 origin", "are on the same device")
+        .contains("layout 2+1 on 3 origins", "are on the same device", "single point of failure")
         .contains("ready http=https://127.0.0.1:")
         .doesNotContain("running as root");
     assertThat(server.log()).contains("TLS enabled engine=OPENSSL");

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// Uploads to an S3, an SFTP and an SMB origin, each behind a slow, delayed line that drops its
 /// connections. Run by `bin/torture slow-line`.
-@ExtendWith(NodeLogs.class)
+@ExtendWith({NodeLogs.class, SimulatedHardware.class})
 class SlowLineScenario {
   private static final long BYTES_PER_SECOND = Long.getLong("kintsugi.line.kbits", 1_000) * 125;
   private static final Duration DELAY = Duration.ofMillis(125);

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Tests a node with a FUSE-mounted origin that slows down, hangs and recovers (B4, B6, B9, G3).
-@ExtendWith(NodeLogs.class)
+@ExtendWith({NodeLogs.class, SimulatedHardware.class})
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class SlowOriginIT {
   private static final String BUCKET = "sick";

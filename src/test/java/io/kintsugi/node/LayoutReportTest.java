@@ -19,10 +19,12 @@ class LayoutReportTest {
   private static List<String> describe(String... paths) {
     var origins =
         Stream.of(paths)
-            .map(path -> OriginDefinition.of("disk", OriginKind.LOCAL, Map.of("path", path)))
+            .map(path ->
+                OriginDefinition.of(path.replace("/", ""), OriginKind.LOCAL, Map.of("path", path)))
             .toList();
     return LayoutReport.describe(
-        paths.length, origins, path -> Optional.of(path.getName(0).toString()));
+        paths.length,
+        LayoutReport.locate(origins, path -> Optional.of(path.getName(0).toString())));
   }
 
   @Test
@@ -41,16 +43,19 @@ class LayoutReportTest {
                     id, OriginKind.LOCAL, Map.of("path", directory.resolve(id).toString())))
             .toList();
     assertThat(String.join("\n", LayoutReport.describeClusterNode(origins)))
-        .contains("depends on the whole cluster", "loses 2 origins at once")
+        .contains("depends on the whole cluster", "count as one failure domain")
         .doesNotContain("survive");
   }
 
   @Test
-  void warnsAboutOriginsOnOneDevice() {
-    assertThat(describe("/a/1", "/b", "/a/2").getLast())
-        .startsWith("warning: /a/1, /a/2 are on the same device")
-        .endsWith("more than the layout survives");
-    assertThat(describe("/a/1", "/b", "/a/2", "/c").getLast()).endsWith("loses 2 origins at once");
+  void countsOriginsOnOneDeviceAsOne() {
+    assertThat(describe("/a/1", "/b", "/a/2", "/c", "/a/3"))
+        .containsExactly(
+            "layout 2+1 on 5 origins: new buckets survive the loss of 1 of 3 failure domains",
+            "warning: /a/1, /a/2, /a/3 are on the same device, and count as one failure domain");
+    assertThat(String.join("\n", describe("/a/1", "/a/2", "/a/3", "/a/4")))
+        .contains("layout 2+2", "single point of failure")
+        .doesNotContain("survive");
   }
 
   @Test
@@ -58,12 +63,15 @@ class LayoutReportTest {
   void omitsAMountThatHangs() {
     var origins =
         Stream.of("/a", "/hung", "/b")
-            .map(path -> OriginDefinition.of("disk", OriginKind.LOCAL, Map.of("path", path)))
+            .map(path ->
+                OriginDefinition.of(path.replace("/", ""), OriginKind.LOCAL, Map.of("path", path)))
             .toList();
     var hung = new CompletableFuture<Optional<String>>();
     var lines =
         LayoutReport.describe(
-            3, origins, path -> path.endsWith("hung") ? hung.join() : Optional.of("sda"));
+            3,
+            LayoutReport.locate(
+                origins, path -> path.endsWith("hung") ? hung.join() : Optional.of("sda")));
     hung.complete(Optional.empty());
     assertThat(lines.getLast()).startsWith("warning: /a, /b are on the same device");
   }

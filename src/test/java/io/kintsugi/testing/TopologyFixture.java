@@ -17,7 +17,8 @@ public final class TopologyFixture {
     return origin(id, OriginKind.LOCAL, HealthStatus.HEALTHY).withHost(node, null);
   }
 
-  public static OriginState origin(String id, OriginKind kind, HealthStatus health) {
+  public static OriginState origin(
+      String id, OriginKind kind, HealthStatus health, String... flags) {
     return new OriginState(
         id,
         kind,
@@ -37,7 +38,7 @@ public final class TopologyFixture {
         Instant.EPOCH,
         null,
         null,
-        List.of(),
+        List.of(flags),
         null,
         null,
         null,
@@ -57,6 +58,13 @@ public final class TopologyFixture {
     return origins;
   }
 
+  /// Returns the directories `a1`, `a2`, ... `b1`, ... on the disks `a`, `b`, ... of one node.
+  public static List<OriginState> directories(int... directoriesPerDisk) {
+    return nodes(directoriesPerDisk).stream()
+        .map(origin -> origin.withHost("n", null).withHardware(origin.node()))
+        .toList();
+  }
+
   /// Marks the origins whose id starts with the prefix as unhealthy.
   public static List<OriginState> down(List<OriginState> origins, String idPrefix) {
     return origins.stream()
@@ -64,6 +72,7 @@ public final class TopologyFixture {
             origin.id().startsWith(idPrefix)
                 ? origin(origin.id(), origin.kind(), HealthStatus.UNHEALTHY)
                     .withHost(origin.node(), origin.zone())
+                    .withHardware(origin.hardware())
                 : origin)
         .toList();
   }

@@ -1,16 +1,20 @@
 package io.kintsugi.common.capacity;
 
 import io.kintsugi.common.placement.PoolTopology;
+import io.kintsugi.common.units.SizeFormat;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.model.bucket.LayoutMode;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.origin.OriginCapacityContract.OriginSpace;
 import io.kintsugi.contract.origin.PlacementStrategy;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.Pure;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Decides which layout the pool can give a bucket in place of its present one.
@@ -18,6 +22,9 @@ import org.jspecify.annotations.Nullable;
 /// A layout qualifies if it has more parity, if the present one no longer fits the failure domains,
 /// or if it saves a fifth of the space. It never survives fewer losses of disks or nodes. While an
 /// origin is out of service only more parity counts, so an outage narrows no layout.
+///
+/// Where origins share hardware, a layout also qualifies if it survives more losses of disks or
+/// servers. There, only the operator starts a change that takes more space.
 ///
 /// Not thread-safe, because it caches results.
 @Pure
@@ -57,12 +64,47 @@ public final class LayoutAdvisor {
 
   /// Returns the best layout that qualifies and has room for the bucket's data, or null.
   public @Nullable ErasureLayout findNext(Bucket bucket) {
-    var current = bucket.layout();
-    return candidates(bucket).stream()
-        .filter(layout -> isSafer(current, layout) || isWorthRewriting(bucket, layout))
-        .filter(layout -> hasRoom(bucket, layout))
+    return listNext(bucket).findFirst().orElse(null);
+  }
+
+  /// Like [#findNext], but only among the layouts that need no consent.
+  public @Nullable ErasureLayout findAutomatic(Bucket bucket) {
+    return listNext(bucket)
+        .filter(layout -> !needsConsent(bucket, layout))
         .findFirst()
         .orElse(null);
+  }
+
+  private Stream<ErasureLayout> listNext(Bucket bucket) {
+    return candidates(bucket).stream()
+        .filter(layout -> isSafer(bucket.layout(), layout) || isWorthRewriting(bucket, layout))
+        .filter(layout -> hasRoom(bucket, layout));
+  }
+
+  /// Returns whether the layout spreads data that has parity already, and takes more space for it.
+  public boolean needsConsent(Bucket bucket, ErasureLayout layout) {
+    var current = bucket.layout();
+    return pool.topology().limitsTolerance()
+        && current.m() > 0
+        && pool.countSlots(0) >= current.shards()
+        && PoolCapacity.dataBytes(bucket) > 0
+        && overhead(layout) > overhead(current);
+  }
+
+  /// Says what a change that [needs consent][#needsConsent] gains and costs.
+  public String describePlan(Bucket bucket, ErasureLayout layout) {
+    return "%s Its data would take about %s instead of %s."
+        .formatted(
+            describeGain(bucket, layout),
+            SizeFormat.format((long) storedBytes(bucket, layout)),
+            SizeFormat.format((long) storedBytes(bucket)));
+  }
+
+  /// Returns whether the layout protects a bucket that one failure could destroy.
+  public boolean isUrgent(Bucket bucket, ErasureLayout layout) {
+    var current = bucket.layout();
+    return (current.m() == 0 && layout.m() > 0)
+        || (countSurvivedLosses(current) == 0 && countSurvivedLosses(layout) > 0);
   }
 
   /// Counts the space that the bucket will need against the room for other buckets.
@@ -81,15 +123,14 @@ public final class LayoutAdvisor {
     var next = findNext(bucket);
     var reachable = next != null && isSafer(current, next) ? next : null;
     var offered = reachable == null ? best : reachable;
-    var problem =
-        offered.m() > current.m()
-            ? "Bucket %s (%s) survives %s, but could survive %d as %s."
-                .formatted(bucket.name(), current, losses(current.m()), offered.m(), offered)
-            : "Bucket %s (%s) needs more disks or nodes than the pool has, and would fit as %s."
-                .formatted(bucket.name(), current, offered);
+    var problem = describeGain(bucket, offered);
     var command = "kintsugi buckets set " + bucket.name() + " --layout ";
     if (reachable == null) {
       return problem + " There is no room to re-encode it; see 'kintsugi pool plan'.";
+    }
+    if (needsConsent(bucket, reachable)) {
+      return "%s To accept that, run '%sauto --accept-risk %s'."
+          .formatted(describePlan(bucket, reachable), command, Risk.EXTRA_SPACE.label());
     }
     return problem
         + switch (bucket.layoutMode()) {
@@ -99,6 +140,32 @@ public final class LayoutAdvisor {
           case FIXED ->
               " Its layout is fixed; to let it follow the pool, run '%sauto'.".formatted(command);
         };
+  }
+
+  private String describeGain(Bucket bucket, ErasureLayout layout) {
+    var current = bucket.layout();
+    int before = countSurvivedLosses(current);
+    int after = countSurvivedLosses(layout);
+    return after > before
+        ? "Bucket %s (%s) survives %s, but could survive %d as %s."
+            .formatted(bucket.name(), current, losses(before), after, layout)
+        : "Bucket %s (%s) needs more disks or nodes than the pool has, and would fit as %s."
+            .formatted(bucket.name(), current, layout);
+  }
+
+  /// Returns the parity, unless shared hardware makes a layout survive less and another could help.
+  private int countSurvivedLosses(ErasureLayout layout) {
+    var topology = pool.topology();
+    return topology.limitsTolerance() ? topology.countSurvivedLosses(layout) : layout.m();
+  }
+
+  /// Surviving more losses than a new bucket does is not worth any space.
+  private int rateProtection(ErasureLayout layout) {
+    return Math.min(poolDefault.m(), countSurvivedLosses(layout));
+  }
+
+  private static double overhead(ErasureLayout layout) {
+    return (double) layout.shards() / layout.k();
   }
 
   /// Returns whether the bucket could be safer and nobody has chosen its layout.
@@ -124,7 +191,10 @@ public final class LayoutAdvisor {
       maxParity = Math.min(maxParity, PoolTopology.defaultLayout(pool.countSlots(0)).m());
     }
     var candidates = new ArrayList<ErasureLayout>();
-    for (int m = Math.max(maxParity, current.m()); m >= current.m(); m--) {
+    // Parity that survives no loss is given up for less parity that does.
+    int minParity =
+        complete && countSurvivedLosses(current) == 0 ? Math.min(1, current.m()) : current.m();
+    for (int m = Math.max(maxParity, current.m()); m >= minParity; m--) {
       for (int k = Math.min(poolDefault.k(), pool.countSlots(m) - m); k >= 1; k--) {
         var layout = new ErasureLayout(k, m);
         if (!pool.topology().lowersProtection(current, layout)) {
@@ -132,11 +202,18 @@ public final class LayoutAdvisor {
         }
       }
     }
+    if (pool.topology().limitsTolerance()) {
+      candidates.sort(
+          Comparator.comparingInt(this::rateProtection)
+              .reversed()
+              .thenComparingDouble(LayoutAdvisor::overhead));
+    }
     return candidates;
   }
 
   private boolean isSafer(ErasureLayout current, ErasureLayout layout) {
     return layout.m() > current.m()
+        || (complete && rateProtection(layout) > countSurvivedLosses(current))
         || (complete && pool.countSlots(current.m()) < current.shards());
   }
 
@@ -176,7 +253,11 @@ public final class LayoutAdvisor {
   }
 
   private static double storedBytes(Bucket bucket) {
-    var layout = PoolCapacity.storedLayout(bucket, bucket.layout()).layout();
+    return storedBytes(bucket, bucket.layout());
+  }
+
+  private static double storedBytes(Bucket bucket, ErasureLayout target) {
+    var layout = PoolCapacity.storedLayout(bucket, target).layout();
     return PoolCapacity.dataBytes(bucket) * layout.shards() / layout.k();
   }
 }

@@ -6,6 +6,7 @@ import io.kintsugi.common.capacity.LayoutAdvisor;
 import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.common.health.HealthSurvey.HealthSnapshot;
 import io.kintsugi.common.health.SafetyFinding.Level;
+import io.kintsugi.common.placement.PoolTopology;
 import io.kintsugi.contract.alert.Alert;
 import io.kintsugi.contract.alert.AlertSeverity;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
@@ -82,6 +83,7 @@ public final class SafetyAssessment {
     count("objects-unreadable", used, bucket -> bucket.countBelow(0));
     count("objects-without-spare", used, b -> hasLostParity(b) ? b.countWithoutSpare() : 0);
     count("objects-without-parity", used, b -> b.layout().m() == 0 ? b.countWithoutSpare() : 0);
+    count("objects-concentrated", used, BucketDurability::concentratedObjects);
     count("objects-degraded", used, bucket -> bucket.countDegraded() - bucket.countBelow(0));
     count("uploads-without-spare", used, b -> onlyUploads(b) ? b.countWithoutSpare() : 0);
     count("objects-uploading", used, bucket -> bucket.awaitingUpload().otherwiseIntact());
@@ -154,6 +156,7 @@ public final class SafetyAssessment {
       return OriginState.READ_ONLY;
     }
     var otherwise = origin.health() == HealthStatus.HEALTHY ? null : "unhealthy";
+    otherwise = otherwise != null || origin.canFlush() ? otherwise : OriginState.CANNOT_FLUSH;
     return Stream.of("device-failing", "full", "stalled", "budget-exhausted")
         .filter(origin.flags()::contains)
         .findFirst()
@@ -240,8 +243,16 @@ public final class SafetyAssessment {
     if (database == null || database.pendingCheck() != null) {
       add(database == null ? "input-missing" : "database-unchecked", List.of("the database"), "");
     }
-    for (var shared : SharedDevice.findAll(lead.equals(EMPTY) ? List.of() : health.origins())) {
-      add("shared-device", shared.origins(), shared.device());
+    addSharedHardware(lead.equals(EMPTY) ? List.of() : health.origins());
+  }
+
+  private void addSharedHardware(List<OriginState> origins) {
+    var topology = PoolTopology.of(origins);
+    if (topology.isSinglePointOfFailure()) {
+      SharedDevice.findAll(origins)
+          .forEach(shared -> add("shared-device", shared.origins(), shared.device()));
+    } else if (topology.failureDomains().isShared() && !tolerance.isEmpty()) {
+      tolerance += " Origins that share a disk or server count as one.";
     }
   }
 

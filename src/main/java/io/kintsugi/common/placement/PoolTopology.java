@@ -12,21 +12,27 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/// Divides the shard origins of a cluster into placement groups, any one of which may be lost.
+/// Divides the shard origins into placement groups, any one of which may be lost.
 ///
 /// A segment with `m` parity shards survives the loss of a group if the group holds at most `m` of
-/// its shards. The groups are the zones if every node has one and there are at least three, and
-/// otherwise the nodes. A shared origin does not fail with any node and forms its own group. A pool
-/// whose disks are all on one node has no groups.
+/// its shards. In a cluster, the groups are the zones if every node has one and there are at least
+/// three, and otherwise the nodes. A shared origin does not fail with any node, so its failure
+/// domain is its group.
 ///
-/// Nodes that are down count, so the rules stay the same during an outage. Draining origins do not.
+/// On a single node the groups are the [FailureDomains]. None are needed if no origins share
+/// hardware, and none are possible if all do: the directories of a single disk each take a shard,
+/// so that parity still repairs damaged files.
+///
+/// Origins that are down count, so the rules stay the same during an outage. Draining ones do not.
 @Pure
 public final class PoolTopology {
-  /// The topology of a single node.
-  public static final PoolTopology FLAT = new PoolTopology(Map.of(), List.of());
+  /// The topology of a single node with independent origins.
+  public static final PoolTopology FLAT = new PoolTopology(List.of());
 
   /// With two zones, surviving one would at least double the space of every object.
   private static final int MIN_ZONES = 3;
@@ -34,39 +40,42 @@ public final class PoolTopology {
   private static final int MAX_DEFAULT_K = 6;
   private static final int MAX_DEFAULT_M = 3;
 
-  private final Map<String, String> groups;
+  private final Map<String, String> groups = new HashMap<>();
   private final List<OriginState> members;
+  private final FailureDomains domains;
+  private final boolean spansNodes;
 
-  private PoolTopology(Map<String, String> groups, List<OriginState> members) {
-    this.groups = groups;
-    this.members = members;
+  private PoolTopology(Collection<OriginState> origins) {
+    members =
+        origins.stream().filter(origin -> !origin.flags().contains(OriginState.DRAINING)).toList();
+    domains = FailureDomains.of(origins);
+    spansNodes = countNodes(members) >= 2;
+    if (spansNodes) {
+      groupByNode(origins);
+    } else if (domains.isShared() && countFailureDomains() >= 2) {
+      origins.forEach(origin -> groups.put(origin.id(), "domain " + domains.nameOf(origin)));
+    }
   }
 
   public static PoolTopology of(Collection<OriginState> origins) {
-    if (countNodes(origins) < 2) {
-      return FLAT;
-    }
-    var members =
-        origins.stream().filter(origin -> !origin.flags().contains(OriginState.DRAINING)).toList();
-    if (countNodes(members) < 2) {
-      return FLAT;
-    }
+    return new PoolTopology(origins);
+  }
+
+  private void groupByNode(Collection<OriginState> origins) {
     var zones =
         members.stream()
             .filter(origin -> origin.attachedNode() != null)
             .map(origin -> Optional.ofNullable(origin.zone()))
             .collect(Collectors.toSet());
     boolean byZone = zones.size() >= MIN_ZONES && !zones.contains(Optional.<String>empty());
-    var groups = new HashMap<String, String>();
     for (var origin : origins) {
       var node = origin.attachedNode();
       groups.put(
           origin.id(),
           node == null
-              ? "domain " + origin.domain()
+              ? "domain " + domains.nameOf(origin)
               : byZone ? "zone " + origin.zone() : "node " + node);
     }
-    return new PoolTopology(groups, members);
   }
 
   /// Returns the number of nodes with a local disk among these origins.
@@ -81,17 +90,54 @@ public final class PoolTopology {
     return nodes.size();
   }
 
-  /// Returns the topology that new data must follow. A cluster of two nodes keeps accepting writes
-  /// while only one is writable; they are spread when the other returns. A larger cluster does not.
+  /// Returns the topology that new data must follow. A pool of two nodes, or of two failure
+  /// domains, keeps accepting writes while one is away; they are spread when it returns. A larger
+  /// pool does not. A full disk is not away, because waiting would not bring it back.
   public PoolTopology forNewWrites() {
     boolean lastOfTwo =
-        countNodes(members) == 2
-            && countNodes(members.stream().filter(OriginRank::isWritable).toList()) < 2;
+        spansNodes
+            ? countNodes(members) == 2
+                && countNodes(members.stream().filter(OriginRank::isWritable).toList()) < 2
+            : hasGroups()
+                && countFailureDomains() == 2
+                && count(
+                        members.stream().filter(PoolTopology::isWritableOrFull).toList(),
+                        domains::nameOf)
+                    < 2;
     return lastOfTwo ? FLAT : this;
+  }
+
+  private static boolean isWritableOrFull(OriginState origin) {
+    return OriginRank.isWritable(origin)
+        || (origin.online() && origin.flags().contains(OriginState.FULL));
   }
 
   public boolean hasGroups() {
     return !groups.isEmpty();
+  }
+
+  /// Returns whether the groups are nodes or zones.
+  public boolean spansNodes() {
+    return spansNodes;
+  }
+
+  public FailureDomains failureDomains() {
+    return domains;
+  }
+
+  public int countFailureDomains() {
+    return count(members, domains::nameOf);
+  }
+
+  /// Returns whether several origins make up the pool's only failure domain.
+  public boolean isSinglePointOfFailure() {
+    return countFailureDomains() == 1 && count(members, OriginState::domain) > 1;
+  }
+
+  /// Returns whether the width of a layout, and not only its parity, decides how many losses the
+  /// origins of a single node survive.
+  public boolean limitsTolerance() {
+    return !spansNodes && (hasGroups() || !members.stream().allMatch(OriginState::canFlush));
   }
 
   /// Returns null if the pool has no groups or does not contain the origin.
@@ -117,7 +163,12 @@ public final class PoolTopology {
   public CandidateOrigin toCandidate(
       OriginState origin, boolean writable, @Nullable Long availableBytes) {
     return new CandidateOrigin(
-        origin.id(), origin.domain(), writable, availableBytes, groupOf(origin.id()));
+        origin.id(),
+        origin.domain(),
+        writable,
+        availableBytes,
+        groupOf(origin.id()),
+        domains.nameOf(origin));
   }
 
   /// Returns the layout of a new bucket on a single node with this many failure domains.
@@ -136,22 +187,63 @@ public final class PoolTopology {
   /// Returns the layout of a new bucket on these origins. Its data shards fit on the local ones, if
   /// there are any, so that reads need no remote origin.
   public static ErasureLayout defaultLayout(Collection<OriginState> origins) {
-    var topology = of(origins);
-    var members =
-        origins.stream().filter(origin -> !origin.flags().contains(OriginState.DRAINING)).toList();
-    var preferred = defaultLayout(countDomains(members));
-    var layout = topology.hasGroups() ? topology.fit(preferred) : preferred;
-    int local = countDomains(members.stream().filter(origin -> !origin.remote()).toList());
+    var flushing = of(origins.stream().filter(OriginState::canFlush).toList());
+    return (flushing.countFailureDomains() >= 2 ? flushing : of(origins)).defaultLayout();
+  }
+
+  private ErasureLayout defaultLayout() {
+    var preferred = defaultLayout(countDomains());
+    var layout = spansNodes ? fit(preferred) : preferred;
+    int local = count(members.stream().filter(origin -> !origin.remote()).toList(), this::unitOf);
     return local > 0 && local < layout.k() ? new ErasureLayout(local, layout.m()) : layout;
   }
 
-  /// Returns whether data would survive fewer losses of disks, or of nodes or zones.
+  /// Names what takes one shard of a default layout: a failure domain, or a directory if the pool
+  /// or a node of a cluster has only one disk.
+  private String unitOf(OriginState origin) {
+    var node = spansNodes ? origin.attachedNode() : null;
+    var name = domains.nameOf(origin);
+    boolean onlyDisk =
+        members.stream()
+            .filter(other -> node == null || node.equals(other.attachedNode()))
+            .allMatch(other -> name.equals(domains.nameOf(other)));
+    return onlyDisk ? origin.domain() : name;
+  }
+
+  /// Returns whether data would survive fewer losses of disks, or of nodes or zones. Less parity is
+  /// a gain if it lets the data survive more losses of failure domains.
   public boolean lowersProtection(ErasureLayout from, ErasureLayout to) {
+    if (limitsTolerance()) {
+      int gain = countSurvivedLosses(to) - countSurvivedLosses(from);
+      return gain < 0 || (gain == 0 && to.m() < from.m());
+    }
     return to.m() < from.m() || countSurvivedGroupLosses(to) < countSurvivedGroupLosses(from);
   }
 
-  /// Returns how many groups a segment can lose if it is spread evenly; 0 without groups.
+  /// Returns how many failure domains a segment can lose if it is spread over them as evenly as
+  /// their origins allow. Shards that cannot be flushed count as lost already.
+  public int countSurvivedLosses(ErasureLayout layout) {
+    var flushing = members.stream().filter(OriginState::canFlush).toList();
+    if (!domains.isShared() && flushing.size() == members.size()) {
+      return layout.m();
+    }
+    var sizes =
+        flushing.stream().collect(Collectors.groupingBy(domains::nameOf)).values().stream()
+            .map(origins -> count(origins, OriginState::domain))
+            .sorted(Comparator.reverseOrder())
+            .toList();
+    int width = Math.min(layout.shards(), count(members, OriginState::domain));
+    // Placement uses every failure domain before it uses one twice.
+    int unflushed = Math.clamp(width - sizes.size(), 0, countFailureDomains() - sizes.size());
+    var shards = spread(width - unflushed, sizes, width);
+    return countLosses(shards, layout.m() - (width - IntStream.of(shards).sum()));
+  }
+
+  /// Returns how many nodes or zones a segment can lose if it is spread evenly; 0 on a single node.
   public int countSurvivedGroupLosses(ErasureLayout layout) {
+    if (!spansNodes) {
+      return 0;
+    }
     var domainsByGroup = new HashMap<String, Set<String>>();
     for (var origin : members) {
       domainsByGroup
@@ -160,36 +252,49 @@ public final class PoolTopology {
     }
     var sizes =
         domainsByGroup.values().stream().map(Set::size).sorted(Comparator.reverseOrder()).toList();
+    return countLosses(spread(layout.shards(), sizes, layout.m()), layout.m());
+  }
+
+  /// Deals out shards to groups of descending size, and returns how many each gets.
+  private static int[] spread(int count, List<Integer> sizes, int maxPerGroup) {
     var shards = new int[sizes.size()];
-    int unplaced = layout.shards();
-    for (int round = 0; round < layout.m(); round++) {
+    int unplaced = count;
+    for (int round = 0; round < maxPerGroup; round++) {
       for (int i = 0; i < shards.length && unplaced > 0 && sizes.get(i) > round; i++) {
         shards[i]++;
         unplaced--;
       }
     }
+    return shards;
+  }
+
+  private static int countLosses(int[] shards, int spareShards) {
     int losses = 0;
-    int parity = layout.m();
-    while (losses < shards.length - 1 && shards[losses] > 0 && shards[losses] <= parity) {
-      parity -= shards[losses++];
+    int spare = spareShards;
+    while (losses < shards.length - 1 && shards[losses] > 0 && shards[losses] <= spare) {
+      spare -= shards[losses++];
     }
     return losses;
   }
 
-  /// Returns the number of failure domains. Requires [#hasGroups].
+  /// Returns the most shards that a default layout may have.
   public int countDomains() {
-    return countDomains(members);
+    return count(members, this::unitOf);
   }
 
-  private static int countDomains(List<OriginState> origins) {
-    return (int) origins.stream().map(OriginState::domain).distinct().count();
+  private static int count(List<OriginState> origins, Function<OriginState, String> nameOf) {
+    return (int) origins.stream().map(nameOf).distinct().count();
   }
 
   /// Returns `preferred` if it survives the loss of a group, and otherwise the most space-efficient
   /// layout that does. Of two equally efficient layouts, the one with more parity wins if it leaves
-  /// a spare failure domain. Requires [#hasGroups].
+  /// a spare failure domain. Requires [#spansNodes].
   public ErasureLayout fit(ErasureLayout preferred) {
-    var candidates = members.stream().map(origin -> toCandidate(origin, true, null)).toList();
+    var candidates =
+        members.stream()
+            .map(origin ->
+                new CandidateOrigin(origin.id(), unitOf(origin), true, null, groupOf(origin.id())))
+            .toList();
     int parity = Math.max(1, preferred.m());
     var best = widest(candidates, preferred.k(), parity);
     if (best.k() == preferred.k() || parity >= MAX_DEFAULT_M) {

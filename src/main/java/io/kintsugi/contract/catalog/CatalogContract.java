@@ -624,9 +624,9 @@ public final class CatalogContract {
 
   /// The remaining redundancy of one bucket.
   ///
-  /// @param survivesLosses how many more losses the weakest object tolerates; negative if an object
-  ///   is unreadable
-  /// @param objectsByRedundancy object counts by the number of losses tolerated; the key `-1` means
+  /// @param survivesLosses how many more disks, servers or other failure domains the weakest object
+  ///   can lose; negative if an object is unreadable
+  /// @param objectsByRedundancy object counts by the number of spare shards; the key `-1` means
   ///   unreadable
   /// @param oldestVerified all data was verified or written since then; null without data
   /// @param oldestIsVerified whether the version with that time has been verified, or only written
@@ -637,6 +637,8 @@ public final class CatalogContract {
   /// @param survivesZoneLosses likewise for zones; null unless the nodes are in several
   /// @param awaitingUpload the objects with deferred shards, which count as redundancy only once
   ///   uploaded
+  /// @param concentratedObjects those that have spare shards but would not survive the loss of one
+  ///   failure domain; 0 if the pool has only one
   public record BucketDurability(
       String bucket,
       ErasureLayout layout,
@@ -649,14 +651,23 @@ public final class CatalogContract {
       List<String> unreachableOrigins,
       @Nullable Integer survivesNodeLosses,
       @Nullable Integer survivesZoneLosses,
-      AwaitingUpload awaitingUpload) {
+      AwaitingUpload awaitingUpload,
+      long concentratedObjects) {
 
     public BucketDurability {
       objectsByRedundancy = Map.copyOf(objectsByRedundancy);
       unreachableOrigins = List.copyOf(unreachableOrigins);
     }
 
-    /// Counts the objects that tolerate fewer losses than given; for 0, the unreadable ones.
+    /// Returns how many more shards the weakest object can lose; negative if one is unreadable.
+    public int spareShards() {
+      return objectsByRedundancy.keySet().stream()
+          .mapToInt(Integer::parseInt)
+          .min()
+          .orElse(layout.m());
+    }
+
+    /// Counts the objects with fewer spare shards than given; for 0, the unreadable ones.
     public long countBelow(int losses) {
       long count = 0;
       for (var entry : objectsByRedundancy.entrySet()) {

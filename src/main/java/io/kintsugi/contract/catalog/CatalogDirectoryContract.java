@@ -124,6 +124,7 @@ public final class CatalogDirectoryContract {
   /// @param state null unless the origin is running
   /// @param startFailure why the origin could not be started, or null
   /// @param stopping whether the node is about to exit, so that no new write should begin
+  /// @param hardware the disk or server on which the origin was last seen, or null
   public record OriginReport(
       OriginDefinition definition,
       long version,
@@ -131,7 +132,8 @@ public final class CatalogDirectoryContract {
       @Nullable String zone,
       @Nullable OriginState state,
       @Nullable String startFailure,
-      boolean stopping) {}
+      boolean stopping,
+      @Nullable String hardware) {}
 
   /// The directory, ordered by origin id.
   public record OriginOwners(List<OriginOwner> owners) {

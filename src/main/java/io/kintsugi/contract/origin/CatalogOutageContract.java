@@ -81,13 +81,26 @@ public final class CatalogOutageContract {
   /// A reachable origin that may receive shards.
   ///
   /// @param availableBytes the size of the largest shard that fits; null for no limit
-  /// @param group the node or zone that may hold at most `m` shards of a segment; null for no limit
+  /// @param group the placement group, which may hold at most `m` shards of a segment; null for no
+  ///   limit
+  /// @param failureDomain the same for origins that share a `domain` label, a disk or a server
   public record CandidateOrigin(
       String originId,
       String domain,
       boolean writable,
       @Nullable Long availableBytes,
-      @Nullable String group) {}
+      @Nullable String group,
+      String failureDomain) {
+    /// Describes an origin that shares no hardware with another.
+    public CandidateOrigin(
+        String originId,
+        String domain,
+        boolean writable,
+        @Nullable Long availableBytes,
+        @Nullable String group) {
+      this(originId, domain, writable, availableBytes, group, domain);
+    }
+  }
 
   /// Scans a page of live segments in write id order and enqueues a heal task for each one that
   /// lacks a shard because an origin is out, provided a failure domain is free.

@@ -178,7 +178,7 @@ public final class OriginContract {
   ///
   /// @param marker the result of the ownership check; only an owned origin may be written
   /// @param incarnation 16 hex digits, or null before the first marker is written
-  /// @param domain the failure domain; no two shards of a segment share one
+  /// @param domain the operator's label, by default the id; no two shards of a segment share one
   /// @param reason a human-readable explanation if the origin is not healthy
   /// @param safeModeReason why shard writes and deletions are blocked, or null if they are not
   /// @param flags any of the constants of this record
@@ -186,6 +186,8 @@ public final class OriginContract {
   /// @param node the node that hosts the origin, or null if there is none
   /// @param zone the zone label of that node, or null
   /// @param remoteOverride the operator's choice for [#remote], or null for the default of the kind
+  /// @param hardware the disk, server or bucket whose loss takes a shard origin with it, as last
+  ///   known; null if unknown
   public record OriginState(
       String id,
       OriginKind kind,
@@ -210,7 +212,8 @@ public final class OriginContract {
       @Nullable String node,
       @Nullable String zone,
       @Nullable Boolean remoteOverride,
-      boolean encrypted) {
+      boolean encrypted,
+      @Nullable String hardware) {
     public static final String HUNG = "hung";
     public static final String FULL = "full";
     public static final String READ_ONLY = "read-only";
@@ -236,6 +239,9 @@ public final class OriginContract {
     /// The server keeps deleted files or expires live ones, or does not reveal whether it does.
     public static final String RETENTION_CONFLICT = "retention-conflict";
 
+    /// The server cannot flush files, so its shards may not survive a power loss.
+    public static final String CANNOT_FLUSH = "cannot-flush";
+
     public OriginState {
       flags = List.copyOf(flags);
       // Holds for the reports of other nodes too.
@@ -244,7 +250,100 @@ public final class OriginContract {
       }
     }
 
+    /// Creates the state of an origin whose hardware is unknown.
+    public OriginState(
+        String id,
+        OriginKind kind,
+        String path,
+        String domain,
+        int priority,
+        HealthStatus health,
+        MarkerState marker,
+        @Nullable String incarnation,
+        boolean writable,
+        long totalBytes,
+        long freeBytes,
+        long freeInodes,
+        double latencyP50Millis,
+        double latencyP99Millis,
+        int consecutiveFailures,
+        Instant lastCheck,
+        @Nullable String reason,
+        @Nullable String safeModeReason,
+        List<String> flags,
+        @Nullable String device,
+        @Nullable String node,
+        @Nullable String zone,
+        @Nullable Boolean remoteOverride,
+        boolean encrypted) {
+      this(
+          id,
+          kind,
+          path,
+          domain,
+          priority,
+          health,
+          marker,
+          incarnation,
+          writable,
+          totalBytes,
+          freeBytes,
+          freeInodes,
+          latencyP50Millis,
+          latencyP99Millis,
+          consecutiveFailures,
+          lastCheck,
+          reason,
+          safeModeReason,
+          flags,
+          device,
+          node,
+          zone,
+          remoteOverride,
+          encrypted,
+          null);
+    }
+
+    /// Returns the state that a healthy origin would have, for plans.
+    public static OriginState planned(
+        String id, OriginKind kind, String path, String domain, long sizeBytes, long usedBytes) {
+      return new OriginState(
+          id,
+          kind,
+          path,
+          domain,
+          OriginDefinition.DEFAULT_PRIORITY,
+          HealthStatus.HEALTHY,
+          MarkerState.OURS,
+          "",
+          true,
+          sizeBytes,
+          sizeBytes - usedBytes,
+          -1,
+          0,
+          0,
+          0,
+          Instant.EPOCH,
+          null,
+          null,
+          List.of(),
+          null,
+          null,
+          null,
+          null,
+          false);
+    }
+
     public OriginState withHost(@Nullable String newNode, @Nullable String newZone) {
+      return locate(newNode, newZone, hardware);
+    }
+
+    public OriginState withHardware(@Nullable String newHardware) {
+      return locate(node, zone, newHardware);
+    }
+
+    private OriginState locate(
+        @Nullable String newNode, @Nullable String newZone, @Nullable String newHardware) {
       return new OriginState(
           id,
           kind,
@@ -269,7 +368,8 @@ public final class OriginContract {
           newNode,
           newZone,
           remoteOverride,
-          encrypted);
+          encrypted,
+          newHardware);
     }
 
     /// Returns whether the origin is slow or metered, so that traffic to it is to be avoided.
@@ -293,6 +393,10 @@ public final class OriginContract {
 
     public boolean budgetExhausted() {
       return flags.contains(BUDGET_EXHAUSTED);
+    }
+
+    public boolean canFlush() {
+      return !flags.contains(CANNOT_FLUSH);
     }
 
     public boolean stalled() {
@@ -349,7 +453,7 @@ public final class OriginContract {
   /// @param seed differs per segment, so that parity shards are spread evenly
   /// @param sizeBytes the shard size for size-based placement, or null to use `shardBytes`
   /// @param repair true for heals and moves, which ignore the pool's minimum of healthy origins
-  /// @param groupLimit limits the shards per node or zone in a cluster; null for no limit
+  /// @param groupLimit limits the shards per placement group; null for no limit
   public record PlacementRequest(
       int count,
       List<String> avoid,
@@ -379,7 +483,8 @@ public final class OriginContract {
     }
   }
 
-  /// Limits the shards of a segment in one placement group, which is a node or a zone.
+  /// Limits the shards of a segment in one placement group: a node, a zone, or origins that share a
+  /// disk or server.
   ///
   /// @param parity the segment's `m`, which is the limit; 0 for none
   /// @param holders the origins that keep a shard of the segment
@@ -421,7 +526,7 @@ public final class OriginContract {
 
   /// A chosen origin.
   ///
-  /// @param group the node or zone whose loss the segment must survive; null on a single node
+  /// @param group the placement group whose loss the segment must survive; null if there are none
   /// @param remote whether the origin is slow or metered; null means false
   public record OriginRef(
       String originId, String incarnation, @Nullable String group, @Nullable Boolean remote) {

@@ -30,7 +30,7 @@ enum MetricDefinition {
       "objects_bare",
       Kind.GAUGE,
       "count",
-      "Objects that would not survive the loss of another shard"),
+      "Objects that would not survive the loss of another shard, or of one of several disks or servers"),
   SCANS_RUNNING("scans_running", "scans", Kind.GAUGE, "count", "Running scans"),
   SCAN_BYTES_RATE(
       "scan_rate_bytes_per_second", "scan_bytes_rate", Kind.GAUGE, "bps", "Byte scanning rate"),

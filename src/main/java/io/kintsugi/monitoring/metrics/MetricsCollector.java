@@ -294,7 +294,10 @@ final class MetricsCollector {
   private void recordDurability(DurabilityReport durability) {
     lastDurability = durability;
     long unreadable = durability.buckets().stream().mapToLong(b -> b.countBelow(0)).sum();
-    long withoutSpare = durability.buckets().stream().mapToLong(b -> b.countWithoutSpare()).sum();
+    long withoutSpare =
+        durability.buckets().stream()
+            .mapToLong(b -> b.countWithoutSpare() + b.concentratedObjects())
+            .sum();
     set(MetricDefinition.OBJECTS_UNREADABLE, unreadable);
     set(MetricDefinition.OBJECTS_WITHOUT_SPARE, withoutSpare);
   }

@@ -193,6 +193,16 @@ public interface StorageDriver extends AutoCloseable {
     return null;
   }
 
+  /// Returns whether the backend can make a file's content durable.
+  default boolean canFlush() throws DriverException {
+    return true;
+  }
+
+  /// Names the server that provides a mounted root, as `OriginHardware` does, or returns null.
+  default @Nullable String mountServer() throws DriverException {
+    return null;
+  }
+
   /// Returns the mount point on which the machine should have mounted the root's file system but
   /// has not, or null.
   default @Nullable String findMissingMount() {

@@ -2,6 +2,7 @@ package io.kintsugi.storage.object;
 
 import io.kintsugi.common.encryption.DataKey;
 import io.kintsugi.common.encryption.EncryptionMetadata;
+import io.kintsugi.common.placement.OriginRank;
 import io.kintsugi.common.placement.PlacementHash;
 import io.kintsugi.common.placement.PoolTopology;
 import io.kintsugi.common.shard.WriteSession;
@@ -113,7 +114,12 @@ final class RestripeHandler {
           var redundancy = RedundancyPolicy.of(bucket);
           var geometry = redundancy.geometry(request.segment().sizeBytes());
           var targetLayout = new ErasureLayout(geometry.k(), geometry.m());
-          return isUnneeded(request, bucket, targetLayout)
+          var writable =
+              readers.origins().all().stream()
+                  .filter(OriginRank::acceptsShards)
+                  .map(origin -> origin.id())
+                  .toList();
+          return isUnneeded(request, bucket, targetLayout, writable)
               ? Future.succeededFuture(new RestripeResult(RestripeResult.Outcome.UNNEEDED))
               : manifests
                   .read(request.segment())
@@ -123,7 +129,10 @@ final class RestripeHandler {
 
   /// In a Replicated bucket, counts the actual locations, because some replicas may have been
   /// dropped.
-  private boolean isUnneeded(RestripeSegment request, Bucket bucket, ErasureLayout targetLayout) {
+  ///
+  /// @param candidates the origins that a new segment could use
+  private boolean isUnneeded(
+      RestripeSegment request, Bucket bucket, ErasureLayout targetLayout, List<String> candidates) {
     var segment = request.segment();
     var layout = segment.layout();
     if (WriteId.parse(segment.writeId()).generation()
@@ -131,17 +140,19 @@ final class RestripeHandler {
       return false;
     }
     if (bucket.strategy() != PlacementStrategy.REPLICATED) {
-      return layout.equals(targetLayout) && !isConcentrated(segment);
+      return layout.equals(targetLayout) && !isConcentrated(segment, candidates);
     }
     int copies = layout.k() == 1 ? segment.locations().size() : layout.shards();
     return targetLayout.shards() <= copies;
   }
 
-  /// Returns whether one node or zone holds too many shards, as after a single node became a
-  /// cluster.
-  private boolean isConcentrated(Segment segment) {
+  /// Returns whether one placement group holds too many shards, as after a single node became a
+  /// cluster, or the candidates offer more failure domains than the segment uses.
+  private boolean isConcentrated(Segment segment, List<String> candidates) {
     var holders = segment.locations().stream().map(ShardLocation::originId).toList();
-    return PoolTopology.of(readers.origins().all()).isConcentrated(segment.layout().m(), holders);
+    var topology = PoolTopology.of(readers.origins().all());
+    return topology.isConcentrated(segment.layout().m(), holders)
+        || topology.failureDomains().canSpreadWider(holders, candidates);
   }
 
   private Future<RestripeResult> selectOrigins(
@@ -175,7 +186,11 @@ final class RestripeHandler {
                   Future.failedFuture(
                       KintsugiException.unavailable(reason, FailureReason.TOO_FEW_ORIGINS));
               case WriteLayoutDecision.Write write ->
-                  isUnneeded(request, redundancy.bucket(), write.layout())
+                  isUnneeded(
+                          request,
+                          redundancy.bucket(),
+                          write.layout(),
+                          placement.origins().stream().map(origin -> origin.originId()).toList())
                       ? Future.succeededFuture(new RestripeResult(RestripeResult.Outcome.UNNEEDED))
                       : rewriteAndSwap(
                           request,
@@ -264,7 +279,8 @@ final class RestripeHandler {
   /// Packed segments are placed again when they are sent, which can narrow their layout.
   private Future<Segment> requireImproved(
       RestripeSegment request, Bucket bucket, Segment rewritten) {
-    return isUnneeded(request, bucket, rewritten.layout())
+    var holders = rewritten.locations().stream().map(ShardLocation::originId).toList();
+    return isUnneeded(request, bucket, rewritten.layout(), holders)
         ? Future.failedFuture(
             KintsugiException.unavailable(
                 "Cannot widen the segment: origins became unwritable during the restripe",

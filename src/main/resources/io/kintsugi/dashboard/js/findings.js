@@ -12,6 +12,7 @@ const CONTROLS = Object.entries({
   'objects-unreadable': 'scan',
   'objects-without-spare': 'origins',
   'objects-without-parity': 'origins',
+  'objects-concentrated': 'buckets',
   'origin-': 'origins',
   'shared-device': 'origins',
   'pool-': 'plan',

@@ -61,6 +61,43 @@ class LayoutAdvisorTest {
         .isEqualTo(expected);
   }
 
+  @ParameterizedTest
+  @CsvSource({
+    // A single disk keeps its parity.
+    "4, 2+2, keep, keep",
+    "4, 1+0, 2+2, 2+2",
+    // Less space, and the data survives a disk.
+    "3 1 1, 3+2, 2+1, 2+1",
+    // More space needs consent.
+    "4 4, 6+2, keep, 1+1",
+    "6 1, 4+2, keep, 1+1",
+    "2 2 2 2, 6+2, keep, 2+2",
+    "3 1 1 1, 4+2, 2+1, 2+2",
+    "2 1, 1+0, 1+1, 1+1",
+    // Nothing to gain.
+    "2 2, 2+2, keep, keep",
+    "3 1 1, 1+2, keep, keep"
+  })
+  void spreadsOverSharedDisksButTakesNoSpaceUnasked(
+      String directories, String layout, String automatic, String offered) {
+    var pool =
+        TestPools.of(
+            TopologyFixture.directories(
+                Arrays.stream(directories.split(" ")).mapToInt(Integer::parseInt).toArray()));
+    var bucket = bucket("b", layout, LayoutMode.AUTO, 10);
+    assertThat(Objects.toString(advisor(pool, bucket).findAutomatic(bucket), "keep"))
+        .isEqualTo(automatic);
+    assertThat(next(pool, layout, 10)).isEqualTo(offered);
+  }
+
+  @Test
+  void planForMoreSpaceGivesTheNumbersAndTheCommand() {
+    var bucket = bucket("b", "6+2", LayoutMode.AUTO, 30);
+    assertThat(advisor(TestPools.of(TopologyFixture.directories(4, 4)), bucket).warn(bucket))
+        .contains("survives no loss, but could survive 1 as 1+1", "about 60", "instead of 40")
+        .endsWith("--layout auto --accept-risk extra-space'.");
+  }
+
   @Test
   void originMissingFromTheConfigurationNarrowsNothing() {
     var bucket = bucket("b", "2+1", LayoutMode.AUTO, 10);

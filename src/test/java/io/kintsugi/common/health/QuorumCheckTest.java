@@ -123,7 +123,8 @@ class QuorumCheckTest {
             List.of(),
             null,
             null,
-            AwaitingUpload.NONE);
+            AwaitingUpload.NONE,
+            0);
     var report = new DurabilityReport(List.of(bucket), 1, 1, Instant.EPOCH);
     env.bus()
         .handle(

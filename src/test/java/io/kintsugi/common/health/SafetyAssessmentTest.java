@@ -62,7 +62,7 @@ public class SafetyAssessmentTest {
     var uploads = new AwaitingUpload(uploading, 0, uploading);
     var layout = new ErasureLayout(4, 2);
     return new BucketDurability(
-        name, layout, 9, 9, spare, counts, AT, true, List.of(), nodes, null, uploads);
+        name, layout, 9, 9, spare, counts, AT, true, List.of(), nodes, null, uploads, 0);
   }
 
   /// Returns the status of a site. Its lag is null during the first copy.

@@ -631,7 +631,8 @@ public final class RestBusStubs {
             List.of(),
             null,
             null,
-            CatalogContract.AwaitingUpload.NONE);
+            CatalogContract.AwaitingUpload.NONE,
+            0);
     stub(
         CatalogContract.SAMPLE_VERIFICATION,
         _ ->

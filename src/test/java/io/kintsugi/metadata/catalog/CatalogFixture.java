@@ -75,6 +75,9 @@ public final class CatalogFixture implements AutoCloseable {
   /// Nodes by origin id. By default there are none.
   final Map<String, String> nodes = new ConcurrentHashMap<>();
 
+  final Map<String, String> hardware = new ConcurrentHashMap<>();
+  final Set<String> unflushedOrigins = ConcurrentHashMap.newKeySet();
+
   /// Makes requests for the list of origins fail.
   volatile boolean originListTimesOut;
 
@@ -131,7 +134,8 @@ public final class CatalogFixture implements AutoCloseable {
 
   private List<OriginState> origins() {
     return IntStream.range(0, 16)
-        .mapToObj(i -> origin("o" + i).withHost(nodes.get("o" + i), null))
+        .mapToObj(i ->
+            origin("o" + i).withHost(nodes.get("o" + i), null).withHardware(hardware.get("o" + i)))
         .toList();
   }
 
@@ -156,7 +160,9 @@ public final class CatalogFixture implements AutoCloseable {
         Instant.EPOCH,
         null,
         null,
-        drainingOrigins.contains(id) ? List.of(OriginState.DRAINING) : List.of(),
+        drainingOrigins.contains(id)
+            ? List.of(OriginState.DRAINING)
+            : unflushedOrigins.contains(id) ? List.of(OriginState.CANNOT_FLUSH) : List.of(),
         null,
         null,
         null,

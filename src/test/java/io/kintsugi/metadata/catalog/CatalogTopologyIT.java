@@ -50,7 +50,7 @@ class CatalogTopologyIT {
 
   private static OriginReport report(String id, OriginKind kind) {
     return new OriginReport(
-        OriginDefinition.of(id, kind, Map.of()), 0, id, null, null, null, false);
+        OriginDefinition.of(id, kind, Map.of()), 0, id, null, null, null, false, null);
   }
 
   private List<String> claim(
@@ -159,6 +159,54 @@ class CatalogTopologyIT {
             CatalogRestripeContract.ENQUEUE_RESTRIPES,
             new EnqueueRestripes(null, 100, assign(nodes, 0), false))
         .enqueued();
+  }
+
+  /// Puts o0, o1, ... on the disks that the letters name, and the other origins on the first.
+  private long enqueueRestripesOnDisks(String disks) {
+    var candidates = new ArrayList<CandidateOrigin>();
+    IntStream.range(0, 16).forEach(i -> catalog.hardware.put("o" + i, "a"));
+    for (int i = 0; i < disks.length(); i++) {
+      var disk = disks.substring(i, i + 1);
+      catalog.hardware.put("o" + i, disk);
+      candidates.add(new CandidateOrigin("o" + i, "o" + i, true, 1L << 30, disk, disk));
+    }
+    return catalog
+        .call(
+            CatalogRestripeContract.ENQUEUE_RESTRIPES,
+            new EnqueueRestripes(null, 100, candidates, false))
+        .enqueued();
+  }
+
+  private void assertTolerance(int losses, long concentrated) {
+    assertThat(durability())
+        .extracting(
+            BucketDurability::spareShards,
+            BucketDurability::survivesLosses,
+            BucketDurability::concentratedObjects)
+        .containsExactly(2, losses, concentrated);
+  }
+
+  @Test
+  void shardsOnOneDiskCountOnceAndAreSpreadWhenAnotherIsFree() {
+    putSegment();
+
+    assertThat(enqueueRestripesOnDisks("aaaaaaaa")).isZero();
+    assertTolerance(0, 0);
+    assertThat(enqueueRestripesOnDisks("aaabbcab")).as("4+2 does not fit").isZero();
+    assertTolerance(0, 1);
+    assertThat(enqueueRestripesOnDisks("aabcdeab")).isZero();
+    assertTolerance(1, 0);
+    assertThat(enqueueRestripesOnDisks("aabcdefa")).isOne();
+  }
+
+  @Test
+  void shardsThatWereNotFlushedAreReadableButSurviveNothing() {
+    putSegment();
+
+    catalog.unflushedOrigins.add("o0");
+    assertTolerance(1, 0);
+    catalog.unflushedOrigins.addAll(List.of("o1", "o2"));
+    assertTolerance(0, 1);
   }
 
   @Test

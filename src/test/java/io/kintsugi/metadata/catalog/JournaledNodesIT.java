@@ -51,7 +51,8 @@ class JournaledNodesIT {
           "east",
           null,
           null,
-          false);
+          false,
+          null);
 
   private static void register(
       CatalogFixture catalog, String name, String address, boolean running) {

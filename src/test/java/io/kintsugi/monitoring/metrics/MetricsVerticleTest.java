@@ -138,7 +138,8 @@ class MetricsVerticleTest {
             List.of(),
             null,
             null,
-            CatalogContract.AwaitingUpload.NONE);
+            CatalogContract.AwaitingUpload.NONE,
+            0);
     bus.handle(
         CatalogContract.GET_DURABILITY,
         _ -> catalog(() -> new DurabilityReport(List.of(bucket), 2_500_000, 9_000, AT)));

@@ -88,7 +88,8 @@ class MachineLossPolicyTest {
             List.of(),
             nodeLosses,
             null,
-            AwaitingUpload.NONE);
+            AwaitingUpload.NONE,
+            0);
     var seen =
         new MachineLossPolicy.Observation(
             new NodeList("n1", true, NODES.stream().map(this::view).toList(), false, database),

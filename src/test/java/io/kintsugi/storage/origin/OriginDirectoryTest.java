@@ -57,7 +57,7 @@ class OriginDirectoryTest {
 
   private void putPeer(OriginDefinition definition, long version, long validMillis) {
     var state = TopologyFixture.disk(definition.id(), "b");
-    var report = new OriginReport(definition, version, null, "east", state, null, false);
+    var report = new OriginReport(definition, version, null, "east", state, null, false, null);
     fixture.originDirectory.owners.put(definition.id(), new OriginOwner("b", report, validMillis));
     fixture.publish(OriginContract.DIRECTORY_CHANGED, new DirectoryChanged("b", true));
   }

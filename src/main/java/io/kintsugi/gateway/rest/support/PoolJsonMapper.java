@@ -193,6 +193,7 @@ public final class PoolJsonMapper {
         .put("path", origin.path())
         .put("domain", origin.domain())
         .put("device", origin.device())
+        .put("hardware", origin.hardware())
         .put("node", origin.node())
         .put("zone", origin.zone())
         .put("priority", origin.priority())

@@ -6,8 +6,6 @@ import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.model.bucket.LayoutMode;
 import io.kintsugi.contract.model.shard.ErasureLayout;
-import io.kintsugi.contract.origin.HealthStatus;
-import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginCapacityContract.OriginSpace;
 import io.kintsugi.contract.origin.OriginCapacityContract.PoolSpace;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -17,7 +15,6 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.format.ErasureGeometry;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -120,7 +117,7 @@ public record PoolPlan(PoolCapacity pool, List<LayoutPlan> layouts, boolean data
         pool.countSlots(replicated ? 0 : layout.m())
             >= (replicated ? pool.space().minReplicas() : layout.shards());
     Integer groupLosses = null;
-    if (pool.topology().hasGroups()) {
+    if (pool.topology().spansNodes()) {
       groupLosses = fits ? pool.topology().countSurvivedGroupLosses(layout) : 0;
     }
     return new LayoutPlan(
@@ -128,7 +125,8 @@ public record PoolPlan(PoolCapacity pool, List<LayoutPlan> layouts, boolean data
         target,
         buckets,
         fits,
-        Math.clamp(pool.countSlots(0) - layout.k(), -1, layout.m()),
+        Math.clamp(
+            pool.countSlots(0) - layout.k(), -1, pool.topology().countSurvivedLosses(layout)),
         groupLosses,
         freeFraction == 0 ? 0 : freeFraction * pool.withoutData(target).usableBytes(),
         dataStays ? Double.valueOf(pool.free(target).usableBytes()) : null);
@@ -147,8 +145,9 @@ public record PoolPlan(PoolCapacity pool, List<LayoutPlan> layouts, boolean data
           var state = old.state();
           long usedBytes = Math.min(sizeBytes, old.usedBytes());
           var disk =
-              toState(id, state.kind(), state.domain(), sizeBytes, usedBytes)
-                  .withHost(state.node(), state.zone());
+              OriginState.planned(id, state.kind(), "", state.domain(), sizeBytes, usedBytes)
+                  .withHost(state.node(), state.zone())
+                  .withHardware(state.hardware());
           origins.put(id, new OriginSpace(disk, true, old.reserveBytes(), usedBytes, null));
         });
     change.remove().stream().distinct().forEach(id -> require(origins.remove(id), id));
@@ -164,7 +163,9 @@ public record PoolPlan(PoolCapacity pool, List<LayoutPlan> layouts, boolean data
               .findFirst()
               .orElse(null);
       var domain = Objects.requireNonNullElse(disk.domain(), id);
-      var state = toState(id, OriginKind.LOCAL, domain, disk.sizeBytes(), 0).withHost(node, zone);
+      var state =
+          OriginState.planned(id, OriginKind.LOCAL, "", domain, disk.sizeBytes(), 0)
+              .withHost(node, zone);
       origins.put(
           id, new OriginSpace(state, true, OriginDefinition.DEFAULT_RESERVE_BYTES, 0, null));
     }
@@ -190,34 +191,5 @@ public record PoolPlan(PoolCapacity pool, List<LayoutPlan> layouts, boolean data
       throw KintsugiException.notFound("The pool has no origin " + id, FailureReason.ORIGIN);
     }
     return origin;
-  }
-
-  private static OriginState toState(
-      String id, OriginKind kind, String domain, long sizeBytes, long usedBytes) {
-    return new OriginState(
-        id,
-        kind,
-        "",
-        domain,
-        OriginDefinition.DEFAULT_PRIORITY,
-        HealthStatus.HEALTHY,
-        MarkerState.OURS,
-        "",
-        true,
-        sizeBytes,
-        sizeBytes - usedBytes,
-        -1,
-        0,
-        0,
-        0,
-        Instant.EPOCH,
-        null,
-        null,
-        List.of(),
-        null,
-        null,
-        null,
-        null,
-        false);
   }
 }

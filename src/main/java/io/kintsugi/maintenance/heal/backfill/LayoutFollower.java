@@ -34,7 +34,7 @@ final class LayoutFollower {
   /// How long the pool must be unchanged, and the time between later checks.
   static final Duration SETTLE_TIME = Duration.ofMinutes(5);
 
-  /// The same for a bucket without any redundancy.
+  /// The same for a bucket that survives no loss.
   static final Duration URGENT_SETTLE_TIME = Duration.ofSeconds(20);
 
   private static final Logger LOG = LoggerFactory.getLogger(LayoutFollower.class);
@@ -72,10 +72,12 @@ final class LayoutFollower {
   }
 
   private static String describe(OriginState origin) {
-    return "%s %s %s %s %s %s"
+    return "%s %s %s %s %s %s %s %s"
         .formatted(
             origin.id(),
             origin.domain(),
+            origin.hardware(),
+            origin.canFlush(),
             origin.attachedNode(),
             origin.zone(),
             origin.online(),
@@ -108,10 +110,10 @@ final class LayoutFollower {
   private Future<Void> follow(
       Bucket bucket, LayoutAdvisor advisor, long scheduled, boolean settled) {
     if (scheduled == generation) {
-      var next = bucket.layoutMode() == LayoutMode.AUTO ? advisor.findNext(bucket) : null;
+      var next = bucket.layoutMode() == LayoutMode.AUTO ? advisor.findAutomatic(bucket) : null;
       if (next == null) {
         warnOnce(bucket, advisor);
-      } else if (settled || (bucket.layout().m() == 0 && next.m() > 0)) {
+      } else if (settled || advisor.isUrgent(bucket, next)) {
         advisor.assume(bucket, next);
         return change(bucket, next);
       }

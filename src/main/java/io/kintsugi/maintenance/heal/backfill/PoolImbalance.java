@@ -119,9 +119,13 @@ public record PoolImbalance(Map<String, Long> excess, Map<String, Long> deficit)
             .filter(shard -> !shard.equals(from))
             .map(shard -> shard.location().originId())
             .toList();
+    var domains = topology.failureDomains();
+    int neighbors = domains.countInDomainOf(from.location().originId(), holders);
     boolean mayBeRemote = mayBeRemote(from, shards, origins, parity);
     return origins.stream()
         .filter(origin -> mayBeRemote || !origin.remote())
+        .filter(origin ->
+            origin.canFlush() && domains.countInDomainOf(origin.id(), holders) <= neighbors)
         .filter(origin -> parity == 0 || topology.countInGroupOf(origin.id(), holders) < parity)
         .filter(origin ->
             !occupiedDomains.contains(origin.domain()) && OriginRank.acceptsShards(origin))

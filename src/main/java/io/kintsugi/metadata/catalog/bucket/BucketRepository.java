@@ -104,7 +104,9 @@ public final class BucketRepository {
 
   /// Returns null if the origins are independent local origins of a single node, and none drains.
   private static @Nullable ErasureLayout clusterLayout(List<OriginState> origins) {
-    return PoolTopology.of(origins).hasGroups()
+    var topology = PoolTopology.of(origins);
+    return topology.spansNodes()
+            || topology.limitsTolerance()
             || origins.stream().anyMatch(OriginState::remote)
             || origins.stream().anyMatch(origin -> origin.flags().contains(OriginState.DRAINING))
             || origins.stream().map(OriginState::domain).distinct().count() < origins.size()

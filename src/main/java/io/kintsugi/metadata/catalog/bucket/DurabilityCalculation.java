@@ -1,8 +1,10 @@
 package io.kintsugi.metadata.catalog.bucket;
 
 import static java.util.Objects.requireNonNull;
+import static java.util.Objects.requireNonNullElseGet;
 
 import io.kintsugi.common.placement.OriginRank;
+import io.kintsugi.common.placement.PoolTopology;
 import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
@@ -68,9 +70,11 @@ final class DurabilityCalculation {
 
   /// How many losses of each kind some data tolerates, and the unreachable origins that hold it.
   ///
+  /// @param shards the spare shards, of which those with one `domain` label count as one
   /// @param deferred the shards that are yet to be uploaded
   /// @param uploadable those of them whose origin accepts shards
   private record Redundancy(
+      int shards,
       int domains,
       int nodes,
       int zones,
@@ -79,13 +83,17 @@ final class DurabilityCalculation {
       int uploadable) {}
 
   /// Stands for the data of a version without segments.
-  private static final Redundancy UNREADABLE = new Redundancy(-1, -1, -1, List.of(), 0, 0);
+  private static final Redundancy UNREADABLE = new Redundancy(-1, -1, -1, -1, List.of(), 0, 0);
 
   private final RuntimeEnvironment env;
   private final List<OriginState> readable;
   private final List<String> readableIds;
   private final List<String> writableIds;
   private final Instant startedAt;
+  private final PoolTopology topology;
+  private final boolean hasSeveralDomains;
+  private final boolean allFlush;
+  private final @Nullable LossTolerance byLabel;
   private final @Nullable LossTolerance byDomain;
   private final @Nullable LossTolerance byNode;
   private final @Nullable LossTolerance byZone;
@@ -105,10 +113,17 @@ final class DurabilityCalculation {
     readableIds = readable.stream().map(OriginState::id).toList();
     writableIds = readable.stream().filter(OriginRank::acceptsShards).map(OriginState::id).toList();
     incarnations = new String[readable.size()];
-    var domains = readable.stream().map(OriginState::domain).toList();
-    byDomain = Set.copyOf(domains).size() == domains.size() ? null : new LossTolerance(domains);
+    topology = PoolTopology.of(pool);
+    hasSeveralDomains = topology.countFailureDomains() > 1;
+    allFlush = readable.stream().allMatch(OriginState::canFlush);
+    byLabel = groupIfShared(readable.stream().map(OriginState::domain).toList());
+    byDomain = groupIfShared(readable.stream().map(topology.failureDomains()::nameOf).toList());
     byNode = groupBy(pool, OriginState::node);
     byZone = groupBy(pool, OriginState::zone);
+  }
+
+  private static @Nullable LossTolerance groupIfShared(List<String> groups) {
+    return Set.copyOf(groups).size() == groups.size() ? null : new LossTolerance(groups);
   }
 
   /// Returns null unless the pool's disks are in several nodes or zones. A shared or unlabelled
@@ -127,8 +142,10 @@ final class DurabilityCalculation {
         readable.stream().map(origin -> groupOf.apply(origin).orElse(ownGroup(origin))).toList());
   }
 
-  private static String ownGroup(OriginState origin) {
-    return origin.attachedNode() == null ? "domain " + origin.domain() : "node " + origin.node();
+  private String ownGroup(OriginState origin) {
+    return origin.attachedNode() == null
+        ? "domain " + topology.failureDomains().nameOf(origin)
+        : "node " + origin.node();
   }
 
   Future<DurabilityReport> start(CounterUpdater counters) {
@@ -234,14 +251,30 @@ final class DurabilityCalculation {
     }
     var copies = usable.build().toArray();
     int k = placement.dataShards();
-    int spare = LossTolerance.spareShards(k, copies);
+    var flushed =
+        allFlush
+            ? copies
+            : IntStream.of(copies)
+                .filter(copy -> readable.get(copy / LossTolerance.MAX_SHARDS).canFlush())
+                .toArray();
+    int shards = countLosses(byLabel, k, copies);
+    // Shards that were not flushed keep the data readable, but survive nothing.
+    int least = Math.min(0, shards);
     return new Redundancy(
-        byDomain == null ? spare : byDomain.toleratedLosses(k, copies),
-        byNode == null ? spare : byNode.toleratedLosses(k, copies),
-        byZone == null ? spare : byZone.toleratedLosses(k, copies),
+        shards,
+        Math.max(least, countLosses(byDomain, k, flushed)),
+        Math.max(least, countLosses(byNode, k, flushed)),
+        Math.max(least, countLosses(byZone, k, flushed)),
         unreachable,
         placement.deferredOriginIds().size(),
         (int) placement.deferredOriginIds().stream().filter(writableIds::contains).count());
+  }
+
+  /// @param groups null if every origin fails alone
+  private static int countLosses(@Nullable LossTolerance groups, int k, int[] copies) {
+    return groups == null
+        ? LossTolerance.spareShards(k, copies)
+        : groups.toleratedLosses(k, copies);
   }
 
   private DurabilityReport toReport() {
@@ -267,6 +300,8 @@ final class DurabilityCalculation {
     long objects;
     long bytes;
     AwaitingUpload awaitingUpload = AwaitingUpload.NONE;
+    long concentratedObjects;
+    int domainLosses = Integer.MAX_VALUE;
     int nodeLosses = Integer.MAX_VALUE;
     int zoneLosses = Integer.MAX_VALUE;
 
@@ -280,9 +315,11 @@ final class DurabilityCalculation {
 
     /// Adds a group of versions, each of which has segments with all of these redundancies.
     void add(Row group, List<Redundancy> segments) {
-      int domainLosses = Integer.MAX_VALUE;
+      int spareShards = Integer.MAX_VALUE;
+      int domains = Integer.MAX_VALUE;
       for (var segment : segments) {
-        domainLosses = Math.min(domainLosses, segment.domains());
+        spareShards = Math.min(spareShards, segment.shards());
+        domains = Math.min(domains, segment.domains());
         nodeLosses = Math.min(nodeLosses, segment.nodes());
         zoneLosses = Math.min(zoneLosses, segment.zones());
         unreachableOrigins.addAll(segment.unreachableOrigins());
@@ -290,12 +327,14 @@ final class DurabilityCalculation {
       long versions = group.getLong("versions");
       objects += versions;
       bytes += group.getLong("size_bytes");
-      objectsByRedundancy.merge(Math.max(-1, domainLosses), versions, Long::sum);
+      objectsByRedundancy.merge(Math.max(-1, spareShards), versions, Long::sum);
+      domainLosses = Math.min(domainLosses, domains);
+      concentratedObjects += hasSeveralDomains && spareShards > 0 && domains == 0 ? versions : 0;
       if (segments.stream().anyMatch(segment -> segment.deferred() > 0)) {
         boolean onlyDeferred =
-            domainLosses >= 0
-                && domainLosses < layout.m()
-                && segments.stream().allMatch(s -> s.domains() + s.uploadable() >= layout.m());
+            spareShards >= 0
+                && spareShards < layout.m()
+                && segments.stream().allMatch(s -> s.shards() + s.uploadable() >= layout.m());
         awaitingUpload =
             new AwaitingUpload(
                 awaitingUpload.objects() + versions,
@@ -312,14 +351,15 @@ final class DurabilityCalculation {
           layout,
           objects,
           bytes,
-          objectsByRedundancy.keySet().stream().min(Integer::compare).orElse(layout.m()),
+          requireNonNullElseGet(reported(domainLosses), () -> topology.countSurvivedLosses(layout)),
           histogram,
           oldestVerified,
           oldestIsVerified,
           List.copyOf(unreachableOrigins),
           byNode == null ? null : reported(nodeLosses),
           byZone == null ? null : reported(zoneLosses),
-          awaitingUpload);
+          awaitingUpload,
+          concentratedObjects);
     }
 
     private static @Nullable Integer reported(int losses) {

@@ -135,7 +135,7 @@ public final class DurabilityReportQuery {
         .map(rows -> {
           var minRedundancy = rows.iterator().next().getInteger(0);
           return minRedundancy != null
-              && cached.buckets().stream().allMatch(one -> minRedundancy < one.survivesLosses());
+              && cached.buckets().stream().allMatch(one -> minRedundancy < one.spareShards());
         });
   }
 
@@ -168,6 +168,8 @@ public final class DurabilityReportQuery {
                 origin.id(),
                 origin.incarnation(),
                 origin.domain(),
+                origin.hardware(),
+                String.valueOf(origin.canFlush()),
                 origin.node(),
                 origin.zone()))
         .collect(Collectors.toSet());

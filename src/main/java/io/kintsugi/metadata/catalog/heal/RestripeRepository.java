@@ -37,8 +37,8 @@ import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Enqueues segments whose layout differs from their bucket's or that are concentrated on one node,
-/// and replaces them with the rewritten segments.
+/// Enqueues segments whose layout differs from their bucket's or that are not spread as well as
+/// they could be, and replaces them with the rewritten segments.
 public final class RestripeRepository {
   /// SQL expression: the data shards that bucket `b` prescribes for segment `c`. Small segments are
   /// always replicated.
@@ -75,6 +75,24 @@ public final class RestripeRepository {
          GROUP BY y.group_name HAVING count(*) > c.m))
       """;
 
+  /// SQL condition: segment `c` has several shards in one failure domain, and one of them could go
+  /// to an unused failure domain without adding to another placement group that has shards.
+  private static final String CAN_SPREAD_WIDER =
+      """
+      (c.m > 0 AND (SELECT count(DISTINCT failure_domain) < count(*) FROM target) AND EXISTS (
+        SELECT FROM (
+          SELECT y.group_name FROM location x JOIN target y USING (origin_id)
+           WHERE x.write_id = c.write_id AND NOT EXISTS (
+             SELECT FROM location z WHERE z.write_id = x.write_id AND z.shard_index = x.shard_index
+                                      AND z.attempt_id <> x.attempt_id)
+           GROUP BY y.failure_domain, y.group_name HAVING count(*) > 1) crowded, target s
+         WHERE s.usable AND coalesce(s.available_bytes >= c.shard_bytes, true) AND NOT EXISTS (
+           SELECT FROM location x JOIN target y USING (origin_id)
+            WHERE x.write_id = c.write_id
+              AND (y.failure_domain = s.failure_domain
+                   OR (y.group_name = s.group_name AND s.group_name <> crowded.group_name)))))
+      """;
+
   /// SQL condition: all replicas are on writable origins, and another failure domain has capacity
   /// for one. A rewrite then increases the replica count.
   private static final String LACKS_COPIES =
@@ -95,15 +113,15 @@ public final class RestripeRepository {
   private static final String ENQUEUE =
       """
       WITH target AS MATERIALIZED (
-        SELECT * FROM unnest($3::text[], $4::text[], $5::bool[], $6::bigint[], $7::text[])
-                      AS s(origin_id, domain, usable, available_bytes, group_name)
+        SELECT * FROM unnest($3::text[], $4::text[], $5::bool[], $6::bigint[], $7::text[], $9::text[])
+                      AS s(origin_id, domain, usable, available_bytes, group_name, failure_domain)
       ), page AS MATERIALIZED (
         SELECT write_id, owner_id, k, m, size_bytes, shard_bytes FROM segment
          WHERE live AND write_id > $1 ORDER BY write_id LIMIT $2
       ), mismatched AS MATERIALIZED (
         SELECT c.write_id, c.m, b.strategy = 'Replicated' AS replicated, %s AS fits
           FROM page c JOIN version v ON v.version_id = c.owner_id JOIN bucket b USING (bucket_id)
-         WHERE CASE WHEN b.strategy = 'Replicated' THEN %s ELSE %s OR %s END
+         WHERE CASE WHEN b.strategy = 'Replicated' THEN %s ELSE %s OR %s OR %s END
       ), opened AS (
         INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)
         SELECT write_id, 'restripe', 0, 'Background', m FROM mismatched
@@ -132,7 +150,7 @@ public final class RestripeRepository {
              (SELECT count(*) FROM mismatched WHERE fits AND NOT replicated)
         FROM page
       """
-          .formatted(LAYOUT_FITS, LACKS_COPIES, LAYOUT_DIFFERS, IS_CONCENTRATED);
+          .formatted(LAYOUT_FITS, LACKS_COPIES, LAYOUT_DIFFERS, IS_CONCENTRATED, CAN_SPREAD_WIDER);
 
   /// SQL condition: task `t` is an unclaimed restripe of a segment after `$1` and up to `$2`.
   private static final String IS_QUEUED =
@@ -166,9 +184,11 @@ public final class RestripeRepository {
   public Future<RestripesEnqueued> enqueue(EnqueueRestripes request) {
     var after = BackfillEnqueuer.parseCursor(request.after(), request.max());
     var leading = toParameters(request.candidates()).values(after, request.max());
-    var values = Arrays.copyOf(leading, leading.length + 1);
+    var values = Arrays.copyOf(leading, leading.length + 2);
     boolean paused = request.paused();
     values[leading.length] = paused;
+    values[leading.length + 1] =
+        request.candidates().stream().map(CandidateOrigin::failureDomain).toArray(String[]::new);
     return db.inTransaction(tx -> Database.run(tx, ENQUEUE, values))
         .compose(rows -> {
           var row = rows.iterator().next();

@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.journal.write;
 
+import io.kintsugi.common.placement.FailureDomains;
 import io.kintsugi.common.placement.PoolTopology;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -70,9 +71,10 @@ public final class JournalPlacementPolicy {
         && origin.health().isUp();
   }
 
-  /// Chooses additional origins in unused failure domains. Prefers those without a recent failure,
-  /// then local ones, appendable ones, those on a node or in a zone without a copy, writable and
-  /// healthy ones, and then by priority and free space.
+  /// Chooses additional origins with unused `domain` labels. Prefers those without a recent
+  /// failure, then those on a disk or server with the fewest copies, those that can flush, local
+  /// ones, appendable ones, those on a node or in a zone without a copy, writable and healthy ones,
+  /// and then by priority and free space.
   ///
   /// @param failed origins to exclude
   static List<OriginState> choose(
@@ -87,13 +89,16 @@ public final class JournalPlacementPolicy {
         .forEach(origin -> domains.add(origin.domain()));
     var topology =
         PoolTopology.of(origins.stream().filter(JournalPlacementPolicy::isUsable).toList());
+    var failureDomains = FailureDomains.of(origins);
     var holders = new ArrayList<>(current);
     var order =
         Comparator.<OriginState, Boolean>comparing(origin -> recentlyFailed.contains(origin.id()))
+            .thenComparingInt(origin -> failureDomains.countInDomainOf(origin.id(), holders))
+            .thenComparing(origin -> !origin.canFlush())
             .thenComparing(OriginState::remote)
             .thenComparing(origin -> origin.kind() == NON_APPENDABLE_KIND)
             .thenComparing(origin ->
-                topology.hasGroups()
+                topology.spansNodes()
                     && (origin.attachedNode() == null
                         || topology.countInGroupOf(origin.id(), holders) > 0))
             .thenComparing(origin -> !origin.writable())
@@ -152,7 +157,7 @@ public final class JournalPlacementPolicy {
             .toList();
   }
 
-  /// Returns whether several copies are all on one node or in one zone although another is usable.
+  /// Returns whether several copies are all in one placement group although another is usable.
   public static boolean isConcentrated(Collection<String> holders, List<OriginState> origins) {
     var usable = origins.stream().filter(JournalPlacementPolicy::isUsable).toList();
     return PoolTopology.of(usable).isConcentrated(holders.size() - 1, holders);

@@ -479,7 +479,7 @@ public final class JournalReplicator {
     if (JournalPlacementPolicy.isConcentrated(holders, available)) {
       underReplicated = true;
       var moved = kept.removeLast().originId();
-      LOG.info("Journal replica moves to another node from={}", moved);
+      LOG.info("Journal replica moves to another failure domain from={}", moved);
     } else {
       var remote = JournalPlacementPolicy.findReplaceableRemote(holders, available);
       if (kept.removeIf(appender -> appender.originId().equals(remote))) {

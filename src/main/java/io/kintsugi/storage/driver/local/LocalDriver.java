@@ -11,6 +11,7 @@ import static java.nio.file.StandardOpenOption.WRITE;
 import io.kintsugi.common.filesystem.MountCheck;
 import io.kintsugi.common.filesystem.MountTable;
 import io.kintsugi.common.filesystem.RealPaths;
+import io.kintsugi.common.placement.OriginHardware;
 import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.storage.driver.DirectoryWalker;
 import io.kintsugi.storage.driver.DriverError;
@@ -40,6 +41,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
@@ -127,6 +129,17 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   @Override
   public String device() throws DriverException {
     return callOnAnyRoot(handle -> BlockDevices.nameOf(handle.path()));
+  }
+
+  @Override
+  public @Nullable String mountServer() throws DriverException {
+    var holder =
+        ErrnoMapper.callIo(
+            "",
+            () ->
+                Optional.ofNullable(
+                    MountTable.findHolder(root.toRealPath(), MountTable.entries())));
+    return holder.map(entry -> OriginHardware.ofMount(entry.mount())).orElse(null);
   }
 
   String identityKey(FileSystemIdentity identity) throws IOException {

@@ -561,6 +561,11 @@ public final class SftpDriver implements StorageDriver {
   }
 
   @Override
+  public boolean canFlush() throws DriverException {
+    return callIdempotent("", connection -> connection.fsync() != null);
+  }
+
+  @Override
   public List<String> limitations() throws DriverException {
     return callIdempotent(
         "",

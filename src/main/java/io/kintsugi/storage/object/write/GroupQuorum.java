@@ -8,8 +8,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
 
-/// The part of the write quorum that applies in a cluster: `k` durable shards must remain after the
-/// loss of any one placement group, which is a node or a zone.
+/// The part of the write quorum for placement groups: `k` durable shards must remain after the loss
+/// of any one node, zone or shared disk or server.
 ///
 /// @param groups the group of each origin that receives a shard; empty if the rule does not apply
 @Pure

@@ -81,8 +81,15 @@ public sealed interface WriteLayoutDecision {
         placement.requiredAcks() == null
             && placement.origins().stream().anyMatch(origin -> origin.group() != null);
     return limited && decision instanceof Refuse(String reason)
-        ? new Refuse("%s (at most %d per node or zone)".formatted(reason, target.m()))
+        ? new Refuse("%s (at most %d per %s)".formatted(reason, target.m(), nameGroups(placement)))
         : decision;
+  }
+
+  private static String nameGroups(Placement placement) {
+    return placement.origins().stream()
+            .allMatch(origin -> String.valueOf(origin.group()).startsWith("domain "))
+        ? "disk or server"
+        : "node or zone";
   }
 
   private static WriteLayoutDecision decide(

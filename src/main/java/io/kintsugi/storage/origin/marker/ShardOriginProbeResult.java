@@ -23,13 +23,16 @@ import org.jspecify.annotations.Nullable;
 /// @param space null if unknown
 /// @param hasObjects whether the `objects` directory exists
 /// @param device the device that stores the root, or null if unknown
+/// @param mountServer the server that provides a mounted root, or null
 public record ShardOriginProbeResult(
     StorageDriver.@Nullable Identity identity,
     Observation observation,
     StorageDriver.@Nullable Space space,
     boolean writable,
     boolean hasObjects,
-    @Nullable String device) {
+    @Nullable String device,
+    @Nullable String mountServer,
+    boolean canFlush) {
   private static final Set<String> DATA_DIRECTORIES =
       Set.of(StoragePaths.OBJECTS, PackName.DIRECTORY, "journal");
 
@@ -38,7 +41,7 @@ public record ShardOriginProbeResult(
   }
 
   private static ShardOriginProbeResult withoutRoot(Observation observation) {
-    return new ShardOriginProbeResult(null, observation, null, false, false, null);
+    return new ShardOriginProbeResult(null, observation, null, false, false, null, null, true);
   }
 
   /// Returns whether the backend has shown its root, or that it has none.
@@ -52,7 +55,8 @@ public record ShardOriginProbeResult(
   }
 
   ShardOriginProbeResult withObservation(Observation other) {
-    return new ShardOriginProbeResult(identity, other, space, writable, hasObjects, device);
+    return new ShardOriginProbeResult(
+        identity, other, space, writable, hasObjects, device, mountServer, canFlush);
   }
 
   /// Probes the origin. Blocks.
@@ -78,8 +82,18 @@ public record ShardOriginProbeResult(
       }
       boolean hasObjects = hasMarker && driver.hasDirectory(StoragePaths.OBJECTS);
       boolean writable = driver.isWritable(hasObjects ? StoragePaths.OBJECTS : "");
+      var device = driver.device();
+      // Linux gives network file systems the major number 0.
+      var server = device != null && device.startsWith("0:") ? driver.mountServer() : null;
       return new ShardOriginProbeResult(
-          identity, observation, driver.space(), writable, hasObjects, driver.device());
+          identity,
+          observation,
+          driver.space(),
+          writable,
+          hasObjects,
+          device,
+          server,
+          driver.canFlush());
     } catch (DriverException e) {
       return switch (e.error()) {
         case DriverError.NotFound _ -> withoutRoot(new Observation.RootMissing());

@@ -5,7 +5,6 @@ import io.kintsugi.contract.origin.OriginContract.GroupLimit;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.Pure;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -13,9 +12,9 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// Reorders the ranked origins of a cluster so that every prefix is spread evenly over zones and
-/// nodes and respects the [GroupLimit]. Health and priority take precedence over an even spread,
-/// but not over the limit.
+/// Reorders ranked origins so that every prefix is spread evenly over failure domains, zones and
+/// nodes and respects the [GroupLimit]. Health and priority take precedence over an even spread
+/// across zones and nodes, but neither over the limit nor over the use of another failure domain.
 @Pure
 final class GroupSpreader {
   /// More origins than any segment has shards, so the rest need no particular order.
@@ -26,6 +25,7 @@ final class GroupSpreader {
   private final boolean strict;
   private final Set<String> lastResorts;
   private final Map<String, Integer> shardsByGroup = new HashMap<>();
+  private final Map<String, Integer> shardsByDomain = new HashMap<>();
   private final Map<String, Integer> shardsByZone = new HashMap<>();
   private final Map<String, Integer> shardsByNode = new HashMap<>();
 
@@ -48,7 +48,7 @@ final class GroupSpreader {
     }
   }
 
-  /// @param occupiedDomains the failure domains that already have a shard
+  /// @param occupiedDomains the `domain` labels that already have a shard
   Spread spread(List<OriginState> ranked, Set<String> occupiedDomains) {
     var remaining = new ArrayList<>(ranked);
     var domains = new HashSet<>(occupiedDomains);
@@ -67,16 +67,12 @@ final class GroupSpreader {
 
   private void takeWithinLimit(
       List<OriginState> remaining, Set<String> domains, List<OriginState> ordered, int limit) {
-    var byLoad =
-        Comparator.comparingInt(
-                (OriginState origin) -> shardsByZone.getOrDefault(zoneOf(origin), 0))
-            .thenComparingInt(origin -> shardsByNode.getOrDefault(nodeOf(origin), 0));
     while (ordered.size() < MAX_SPREAD_ORIGINS) {
       OriginState best = null;
       for (var origin : remaining) {
         if (!domains.contains(origin.domain())
             && shardsInGroup(origin) < limit
-            && (best == null || (isSameTier(origin, best) && byLoad.compare(origin, best) < 0))) {
+            && (best == null || spreadsBetter(origin, best))) {
           best = origin;
         }
       }
@@ -88,6 +84,19 @@ final class GroupSpreader {
       ordered.add(best);
       count(best);
     }
+  }
+
+  private boolean spreadsBetter(OriginState origin, OriginState higherRanked) {
+    int order = compareLoad(shardsByDomain, domainOf(origin), domainOf(higherRanked));
+    if (order == 0 && topology.spansNodes() && isSameTier(origin, higherRanked)) {
+      order = compareLoad(shardsByZone, zoneOf(origin), zoneOf(higherRanked));
+      order = order != 0 ? order : compareLoad(shardsByNode, nodeOf(origin), nodeOf(higherRanked));
+    }
+    return order < 0;
+  }
+
+  private static int compareLoad(Map<String, Integer> shards, String first, String second) {
+    return Integer.compare(shards.getOrDefault(first, 0), shards.getOrDefault(second, 0));
   }
 
   private boolean isSameTier(OriginState a, OriginState b) {
@@ -102,15 +111,20 @@ final class GroupSpreader {
 
   private void count(OriginState origin) {
     shardsByGroup.merge(String.valueOf(topology.groupOf(origin.id())), 1, Integer::sum);
+    shardsByDomain.merge(domainOf(origin), 1, Integer::sum);
     shardsByZone.merge(zoneOf(origin), 1, Integer::sum);
     shardsByNode.merge(nodeOf(origin), 1, Integer::sum);
   }
 
-  private static String nodeOf(OriginState origin) {
-    return origin.attachedNode() == null ? "domain " + origin.domain() : "node " + origin.node();
+  private String domainOf(OriginState origin) {
+    return topology.failureDomains().nameOf(origin);
   }
 
-  private static String zoneOf(OriginState origin) {
+  private String nodeOf(OriginState origin) {
+    return origin.attachedNode() == null ? "domain " + domainOf(origin) : "node " + origin.node();
+  }
+
+  private String zoneOf(OriginState origin) {
     return origin.attachedNode() == null || origin.zone() == null
         ? nodeOf(origin)
         : "zone " + origin.zone();

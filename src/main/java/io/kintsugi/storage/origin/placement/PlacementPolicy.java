@@ -21,10 +21,10 @@ import org.jspecify.annotations.Nullable;
 
 /// Chooses the origins for the shards of a segment and gives a reason for each candidate.
 ///
-/// Every strategy uses only writable origins with enough space, at most one per failure domain.
-/// [PlacementRanking] orders the eligible origins. In a cluster, each placement group of the
-/// [PoolTopology] takes at most `m` shards, and shards are spread evenly over the zones and nodes
-/// that offer origins of equal health and priority.
+/// Every strategy uses only writable origins with enough space, at most one per `domain` label.
+/// [PlacementRanking] orders the eligible origins. Each placement group of the [PoolTopology] takes
+/// at most `m` shards, and [GroupSpreader] spreads the shards over failure domains, zones and
+/// nodes. Origins that cannot flush are used last.
 ///
 /// Remote origins come last in shard order, so they hold parity. They get a shard only if local
 /// origins hold `k + 1` or have run out.
@@ -49,7 +49,7 @@ public final class PlacementPolicy {
     AVOIDED,
     /// The origin shares a failure domain with an avoided or chosen origin.
     DOMAIN_TAKEN,
-    /// The origin's node or zone has as many shards as the parity can replace.
+    /// The origin's placement group has as many shards as the parity can replace.
     GROUP_FULL,
     /// The origin is unhealthy and failover is disabled, so its slot stays empty.
     PLACE_KEPT,
@@ -123,8 +123,15 @@ public final class PlacementPolicy {
       topology = topology.forNewWrites();
     }
     var ordered = new PlacementRanking(definitions, request, strategy, failover).order(eligible);
-    var lastResorts = findLastResorts(ordered, request, strategy);
+    var lastResorts = new HashSet<String>();
+    ordered.stream()
+        .filter(origin -> !origin.canFlush())
+        .forEach(origin -> lastResorts.add(origin.id()));
+    lastResorts.addAll(
+        findLastResorts(
+            ordered.stream().filter(OriginState::canFlush).toList(), request, strategy));
     ordered = moveToEnd(ordered, origin -> lastResorts.contains(origin.id()));
+    ordered = moveToEnd(ordered, origin -> !origin.canFlush());
     if (strategy == PlacementStrategy.ROUND_ROBIN) {
       ordered = new SpaceWeighting(definitions, topology, request, lastResorts).reorder(ordered);
     }

@@ -113,7 +113,7 @@ final class DrainBlockReason {
     int m = Math.min(layout.m(), domains - 1);
     int slots = PoolTopology.countSlots(request.candidates(), m);
     var fitting = new ErasureLayout(Math.clamp(slots - m, 1, layout.k()), m);
-    var perNode = slots < domains ? ", at most %d per node or zone".formatted(m) : "";
+    var perNode = slots < domains ? ", at most %d per node, zone, disk or server".formatted(m) : "";
     boolean confirm = m < layout.m() || obstacle.kind() == DrainObstacle.Kind.STRATEGY;
     var setLayout =
         "kintsugi buckets set %s --layout %s%s"

@@ -188,6 +188,7 @@ public final class OriginDirectory {
     return Future.all(directory, recordedName, fileOrigins)
         .compose(_ -> {
           var owners = directory.result().owners();
+          owners.forEach(this::restoreHardware);
           newDataDirectory = files.hasDataDirectory() && recordedName.result().isEmpty();
           formerName =
               OriginOwnershipPolicy.formerName(
@@ -225,6 +226,10 @@ public final class OriginDirectory {
   /// Returns whether the marker at a local disk's path names that origin.
   Future<Boolean> isInPlace(OriginDefinition disk) {
     return files.readMarkerId(disk).map(id -> id.equals(Optional.of(disk.id())));
+  }
+
+  private void restoreHardware(OriginOwner owner) {
+    registry.hardware().restore(owner.originId(), owner.report().hardware());
   }
 
   private boolean isOwn(OriginOwner owner) {
@@ -712,8 +717,12 @@ public final class OriginDirectory {
     var reports =
         registry.entries().stream()
             .filter(this::canHost)
-            .map(
-                entry -> entry.toReport(configuredIds.get(entry.definition().id()), zone, stopping))
+            .map(entry ->
+                entry.toReport(
+                    configuredIds.get(entry.definition().id()),
+                    zone,
+                    stopping,
+                    registry.hardware().lastSeen(entry.definition().id())))
             .toList();
     return env.bus()
         .request(
@@ -766,6 +775,7 @@ public final class OriginDirectory {
     assert holds(clustered || peerReports.isEmpty(), "a single node has no peers");
     if (started) {
       recordFileOrigins(directory.owners());
+      registry.refreshHardware();
       onStateChanged.run();
     }
   }
@@ -799,6 +809,7 @@ public final class OriginDirectory {
       entry.assignToThisNode(env.node(), zone);
       adoptedIds.remove(id);
     } else {
+      restoreHardware(owner);
       boolean current = clustered && owner.validMillis() > 0;
       entry.assignToPeer(
           owner.node(), owner.report(), current && reachablePeers.contains(owner.node()));

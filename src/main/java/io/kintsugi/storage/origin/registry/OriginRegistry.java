@@ -1,6 +1,7 @@
 package io.kintsugi.storage.origin.registry;
 
 import io.kintsugi.common.filesystem.MountCheck;
+import io.kintsugi.common.placement.OriginHardware;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRows;
@@ -84,6 +85,11 @@ public final class OriginRegistry {
   private @Nullable Duration probeInterval;
   private final Set<String> configuredIds = new HashSet<>();
   private final OriginLocationGuard guard;
+  private final HardwareTracker hardware = new HardwareTracker();
+
+  /// For tests, in which directories and loopback ports stand in for disks and servers.
+  private final boolean simulatesHardware = Boolean.getBoolean("kintsugi.test.simulatedHardware");
+
   private List<OriginDefinition> configuredDefinitions = List.of();
   private Map<String, String> foundPaths = Map.of();
 
@@ -108,12 +114,40 @@ public final class OriginRegistry {
     this.onStateChanged =
         () -> {
           refreshKnownOrigins();
+          refreshHardware();
           onStateChanged.run();
         };
   }
 
   Collection<OriginRegistryEntry> entries() {
     return entries.values();
+  }
+
+  HardwareTracker hardware() {
+    return hardware;
+  }
+
+  /// Gives each shard origin the disk, server or bucket that it is on.
+  void refreshHardware() {
+    if (simulatesHardware) {
+      return;
+    }
+    var mounted = new ArrayList<OriginRegistryEntry>();
+    for (var entry : entries.values()) {
+      var definition = entry.effectiveDefinition();
+      var remote = OriginHardware.ofRemote(definition);
+      if (definition.holdsFiles()) {
+        entry.setHardware(null);
+      } else if (remote == null && entry.isHostedHere()) {
+        mounted.add(entry);
+      } else {
+        entry.setHardware(remote == null ? hardware.lastSeen(definition.id()) : remote);
+      }
+    }
+    var found =
+        hardware.update(
+            mounted.stream().map(OriginRegistryEntry::probedState).toList(), env.node());
+    mounted.forEach(entry -> entry.setHardware(found.get(entry.definition().id())));
   }
 
   public Map<String, OriginDefinition> shardDefinitions() {
@@ -777,6 +811,7 @@ public final class OriginRegistry {
 
   Future<Void> remove(String id) {
     var entry = entries.remove(id);
+    hardware.forget(id);
     onStateChanged.run();
     return entry == null ? Future.succeededFuture() : undeploy(entry);
   }

@@ -41,6 +41,8 @@ final class OriginRegistryEntry {
   private @Nullable OriginReport peerReport;
   private @Nullable OriginDefinition peerDefinition;
 
+  private @Nullable String hardware;
+
   /// Incremented on every deployment and undeployment.
   private int generation;
 
@@ -157,9 +159,29 @@ final class OriginRegistryEntry {
   }
 
   OriginReport toReport(
-      @Nullable String configuredId, @Nullable String nodeZone, boolean stopping) {
+      @Nullable String configuredId,
+      @Nullable String nodeZone,
+      boolean stopping,
+      @Nullable String lastSeenOn) {
     return new OriginReport(
-        definition, version, configuredId, nodeZone, hostState(), deployFailure, stopping);
+        definition,
+        version,
+        configuredId,
+        nodeZone,
+        hostState(),
+        deployFailure,
+        stopping,
+        lastSeenOn);
+  }
+
+  void setHardware(@Nullable String value) {
+    hardware = value;
+  }
+
+  /// Returns what the host on this node reports, without the operator's settings.
+  OriginState probedState() {
+    var probed = hostState();
+    return probed == null ? undeployedState(definition) : probed;
   }
 
   void setProbeInterval(Duration interval) {
@@ -243,7 +265,7 @@ final class OriginRegistryEntry {
     var definition = effectiveDefinition();
     var reported = hostedHere ? hostState() : peerReport == null ? null : peerReport.state();
     if (reported == null) {
-      return undeployedState(definition).withHost(owner, zone);
+      return undeployedState(definition).withHost(owner, zone).withHardware(hardware);
     }
     long capacity = definition.capacityBytes();
     long total = capacity > 0 ? Math.min(capacity, reported.totalBytes()) : reported.totalBytes();
@@ -291,7 +313,8 @@ final class OriginRegistryEntry {
         owner,
         zone,
         definition.remoteOverride(),
-        reported.encrypted());
+        reported.encrypted(),
+        hardware);
   }
 
   OriginSpace space() {

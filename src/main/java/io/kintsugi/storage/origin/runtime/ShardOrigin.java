@@ -100,6 +100,9 @@ public final class ShardOrigin extends AbstractOrigin {
   /// go on reading the journal of an origin that the catalog does not know yet.
   private StorageDriver.@Nullable Identity rootIdentity;
 
+  /// As of the last probe that reached the backend.
+  private boolean canFlush = true;
+
   /// Shows `kintsugi recover` that the disk is in use. Null while the lock is not wanted.
   private @Nullable Future<Optional<StorageDriver.Handle>> markerLock;
 
@@ -395,6 +398,9 @@ public final class ShardOrigin extends AbstractOrigin {
     updateMarkerLock(backendChanged);
     healthTracker.recordMarker(result.markerState(), result.markerProblem());
     var probe = result.probe();
+    if (probe != null && probe.identity() != null) {
+      canFlush = probe.canFlush();
+    }
     if (result.isOwned() && probe != null && probe.device() != null) {
       ioExecutor.setDevice(schedulers.apply(probe.device()));
       deviceMonitor.onProbe(probe.device(), result.incarnation());
@@ -434,13 +440,18 @@ public final class ShardOrigin extends AbstractOrigin {
     if (ownership.isOwned() && (keyState.isOutdated() || !keyState.acceptsNewData())) {
       flags.add(OriginState.KEYS_OUTDATED);
     }
-    return healthTracker.state(
-        ownership.markerState(),
-        ownership.incarnation(),
-        isWritable(),
-        flags,
-        probe == null ? null : probe.device(),
-        keyState.isEncrypted());
+    if (!canFlush) {
+      flags.add(OriginState.CANNOT_FLUSH);
+    }
+    return healthTracker
+        .state(
+            ownership.markerState(),
+            ownership.incarnation(),
+            isWritable(),
+            flags,
+            probe == null ? null : probe.device(),
+            keyState.isEncrypted())
+        .withHardware(probe == null ? null : probe.mountServer());
   }
 
   private boolean isWritable() {

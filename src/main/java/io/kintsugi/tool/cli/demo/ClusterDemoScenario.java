@@ -185,7 +185,7 @@ final class ClusterDemoScenario {
                 .path("buckets")
                 .valueStream()
                 .allMatch(bucket ->
-                    bucket.path("survives_losses").asInt() >= bucket.at("/layout/m").asInt()
+                    bucket.path("spare_shards").asInt() >= bucket.at("/layout/m").asInt()
                         && bucket.path("survives_node_losses").asInt() >= 1));
     printDurability();
   }

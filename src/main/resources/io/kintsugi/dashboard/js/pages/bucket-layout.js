@@ -30,21 +30,22 @@ export const layoutName = ({ k, m }) => `${k}+${m}`;
 
 export function Tolerance({ bucket }) {
   if (!bucket?.objects) return html`<span class="detail">No objects</span>`;
-  const { survives_losses: survives } = bucket;
+  const { survives_losses: survives, spare_shards: spare } = bucket;
   const { unreadable, reduced } = countObjects(bucket);
   const tone = survives < 1 ? 'danger' : reduced ? 'warning' : 'success';
   return html`
     <${Status} tone=${tone}>${unreadable ? `${format.count(unreadable)} unreadable` : format.plural(survives, 'loss', 'losses')}<//>
-    <${Detail}>${reduced > 0 && `${format.count(reduced)} degraded`}<//>`;
+    <${Detail}>${reduced > 0 ? `${format.count(reduced)} degraded` : spare > survives && format.plural(spare, 'spare shard')}<//>`;
 }
 
 /** Changes a bucket. The precondition keeps the request from creating one that was deleted. */
 export const updateBucket = (name, change) => request('PUT', url`/api/v1/buckets/${name}`, change, { 'If-Match': '*' });
 
-function describeTolerance({ m, survives_group_losses: groups }) {
+function describeTolerance({ m, survives_losses: disks, survives_group_losses: groups }) {
   if (!m) return 'Survives no loss';
+  if (!disks) return `Survives ${format.plural(m, 'lost shard')}${disks === 0 ? ', but no lost disk' : ''}`;
   const nodes = groups ? `, or ${format.plural(groups, 'node or zone', 'nodes or zones')}` : ', but no lost node';
-  return `Survives ${format.plural(m, 'lost disk')}${groups == null ? '' : nodes}`;
+  return `Survives ${format.plural(disks, 'lost disk')}${groups == null ? '' : nodes}`;
 }
 
 const describeCost = ({ k, m }) => `1 TB takes ${format.count((k + m) / k)} TB`;
@@ -167,14 +168,14 @@ export function LayoutTab({ settings: { bucket } }) {
   const monitors = can('monitoring:read');
   const choices = useResource(monitors ? url`/api/v1/pool/layouts?bucket=${bucket.name}` : null).data;
   const present = choices?.layouts.find((layout) => layoutName(layout) === layoutName(bucket.layout));
-  const better = choices && choices.automatic.m > bucket.layout.m && choices.automatic;
+  const better = present && choices.automatic.survives_losses > present.survives_losses && choices.automatic;
   const change = (dialog) => can('admin') && html`<${DialogButton} dialog=${dialog}>Change<//>`;
   const mode = bucket.layout_mode === AUTO ? 'Automatic: follows the pool, never to less protection' : 'Fixed';
   const facts = bucket.strategy === 'Replicated' ? [['Layout', 'Not used: every origin has a full copy']] : [
     ['Layout', html`${layoutName(bucket.layout)}<${Detail}>${mode}<//>`],
     ['Protection', html`
       ${describeTolerance(present ?? bucket.layout)}
-      <${Detail}>${better && `The pool allows ${layoutName(better)}, which survives ${format.plural(better.m, 'lost disk')}.`}<//>`],
+      <${Detail}>${better && `The pool allows ${layoutName(better)}, which survives ${format.plural(better.survives_losses, 'lost disk')}.`}<//>`],
     ['Cost', html`${describeCost(bucket.layout)}<${Detail}>${present && `The pool has ${describeRoom(present)}`}<//>`],
   ];
   return html`

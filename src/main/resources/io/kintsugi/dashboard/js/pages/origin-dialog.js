@@ -73,6 +73,7 @@ function OriginFacts({ origin, health, stats, healing }) {
     estimates && ['Time to verify', html`<${Estimate} estimate=${estimates.verification} />`],
     estimates && ['Time to rebuild', html`<${Estimate} estimate=${estimates.rebuild} />`],
     ['Failure domain', origin.domain],
+    origin.hardware && ['Stored on', origin.hardware],
     origin.kind === 'local' && health?.device && ['Device', html`<${Device} device=${health.device} />`],
     origin.traffic && ['Traffic this month', html`<${Traffic} traffic=${origin.traffic} />`],
     origin.bandwidth_limit > 0 && ['Bandwidth limit', `${format.bytes(origin.bandwidth_limit)} per second for scans and repairs`],

@@ -97,7 +97,7 @@ const treeLevel = (tree) => tree.finding?.severity ?? 'safe';
 
 function TreeState({ tree }) {
   const copies = tree.replicas?.fewest_copies;
-  const intact = copies ? `Survives ${format.plural(copies - 1, 'loss', 'losses')}` : 'No files';
+  const intact = copies ? `${format.plural(copies, 'copy', 'copies')} of every file` : 'No files';
   return html`<${Status} tone=${LEVEL_TONES[treeLevel(tree)]}>${tree.finding ? format.words(tree.finding.code.replace('tree-', '')) : intact}<//>`;
 }
 
@@ -118,7 +118,7 @@ function RiskTable({ rows, total = rows.length, risk, noun, ...table }) {
     ${rows.length > MAX_ROWS && html`<footer><a href="#/buckets">${format.plural(total - MAX_ROWS, `more ${noun}`)}</a></footer>`}`;
 }
 
-const bucketRisk = (bucket) => (bucket.objects ? 1000 - bucket.survives_losses + (countObjects(bucket).reduced ? 0.5 : 0) : 0);
+const bucketRisk = (bucket) => (bucket.objects ? 1000 - 10 * bucket.survives_losses - (bucket.spare_shards ?? 0) + (countObjects(bucket).reduced ? 0.5 : 0) : 0);
 const treeRisk = (tree) => Object.keys(LEVEL_TONES).indexOf(treeLevel(tree));
 
 function Activity() {

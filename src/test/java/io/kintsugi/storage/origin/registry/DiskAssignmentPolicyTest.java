@@ -47,7 +47,7 @@ class DiskAssignmentPolicyTest {
 
   private void own(String id, @Nullable String configuredId) {
     var disk = OriginDefinition.of(id, OriginKind.LOCAL, Map.of("path", "/" + id));
-    var report = new OriginReport(disk, 0, configuredId, null, null, null, false);
+    var report = new OriginReport(disk, 0, configuredId, null, null, null, false, null);
     owners.put(id, new OriginOwner("n1", report, 0));
   }
 

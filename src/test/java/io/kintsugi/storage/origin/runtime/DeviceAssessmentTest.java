@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 /// Tests the verdict on a device whose marker cannot be read (A15).
 class DeviceAssessmentTest {
   private static DeviceCheck assess(Observation observation) {
-    var probe = new ShardOriginProbeResult(null, observation, null, false, false, null);
+    var probe = new ShardOriginProbeResult(null, observation, null, false, false, null, null, true);
     var ownership = new Ownership(MarkerState.UNREADABLE, null, null, "why", probe, false);
     return DeviceAssessment.assess(
         ownership, RestBusStubs.health(null), DeviceHealth.UNKNOWN, Instant.EPOCH);

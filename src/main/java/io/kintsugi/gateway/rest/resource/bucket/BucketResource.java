@@ -80,6 +80,7 @@ public record BucketResource(RuntimeEnvironment env) {
   private static final Comparator<BucketDurability> BY_RISK =
       Comparator.<BucketDurability, Boolean>comparing(bucket -> bucket.objects() == 0)
           .thenComparingInt(BucketDurability::survivesLosses)
+          .thenComparingInt(BucketDurability::spareShards)
           .thenComparingInt(bucket -> -bucket.layout().m());
 
   public List<RestRoute> routes() {
@@ -343,6 +344,7 @@ public record BucketResource(RuntimeEnvironment env) {
             .put("objects", durability.objects())
             .put("bytes", durability.bytes())
             .put("survives_losses", durability.survivesLosses())
+            .put("spare_shards", durability.spareShards())
             .put("survives_node_losses", durability.survivesNodeLosses())
             .put("survives_zone_losses", durability.survivesZoneLosses())
             .put("objects_by_spare", bySpare)

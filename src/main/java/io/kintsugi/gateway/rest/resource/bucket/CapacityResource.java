@@ -107,9 +107,10 @@ public record CapacityResource(MessageBus bus) {
         .put("k", layout.k())
         .put("m", layout.m())
         .put("fits", LayoutChoices.fits(pool, layout))
+        .put("survives_losses", topology.countSurvivedLosses(layout))
         .put(
             "survives_group_losses",
-            topology.hasGroups()
+            topology.spansNodes()
                 ? Integer.valueOf(topology.countSurvivedGroupLosses(layout))
                 : null)
         .put("usable_bytes", toBytes(pool.free(stored).usableBytes()))

@@ -11,10 +11,10 @@ import java.util.StringJoiner;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 
-/// `kintsugi durability`: shows how many more shard losses each bucket can tolerate.
+/// `kintsugi durability`: shows how many more disks or servers each bucket can lose.
 @Command(
     name = "durability",
-    description = "Shows how many more shard losses each bucket tolerates.")
+    description = "Shows how many more disks or servers each bucket can lose.")
 public final class DurabilityCommand extends Subcommand implements Callable<Integer> {
   @Override
   public Integer call() {
@@ -41,9 +41,12 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
     data.path("warnings").forEach(text -> println("WARNING: " + text.asText()));
   }
 
-  /// Returns the node and zone tolerance in a cluster, such as ` (nodes: 1)`.
+  /// Returns the other tolerances that apply, such as ` (nodes: 1)`.
   private static String describeGroupLosses(JsonNode bucket) {
     var parts = new StringJoiner(", ", " (", ")").setEmptyValue("");
+    if (bucket.path("spare_shards").asInt() > bucket.path("survives_losses").asInt()) {
+      parts.add("shards: " + bucket.path("spare_shards").asInt());
+    }
     for (var unit : List.of("node", "zone")) {
       var field = "survives_" + unit + "_losses";
       if (bucket.hasNonNull(field)) {

@@ -14,7 +14,8 @@ import java.util.function.Supplier;
 public final class SafetyExitCode {
   private static final int MAX_ATTEMPTS = 4;
   private static final Set<String> REDUNDANCY_USED_UP =
-      Set.of("objects-without-spare", "tree-incomplete", "tree-unreachable");
+      Set.of(
+          "objects-without-spare", "objects-concentrated", "tree-incomplete", "tree-unreachable");
   private static final Set<String> FAILED =
       Set.of("component-failed", "pool-full", "pool-unwritable");
 

@@ -13,6 +13,7 @@ import io.kintsugi.tool.cli.support.CliException;
 import java.io.PrintStream;
 import java.io.UncheckedIOException;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.Locale;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
@@ -183,22 +184,31 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
   }
 
   private static String describeDurability(JsonNode durability) {
-    int losses = Integer.MAX_VALUE;
-    var weakest = "";
-    for (var bucket : durability.path("buckets")) {
-      if (bucket.path("objects").asLong() > 0 && bucket.path("survives_losses").asInt() < losses) {
-        losses = bucket.path("survives_losses").asInt();
-        weakest = bucket.path("bucket").asText();
-      }
-    }
-    if (weakest.isEmpty()) {
+    var weakest =
+        durability
+            .path("buckets")
+            .valueStream()
+            .filter(bucket -> bucket.path("objects").asLong() > 0)
+            .min(
+                Comparator.comparingInt((JsonNode bucket) -> bucket.path("survives_losses").asInt())
+                    .thenComparingInt(bucket -> bucket.path("spare_shards").asInt()))
+            .orElse(null);
+    if (weakest == null) {
       return "no objects";
     }
-    return losses < 0
-        ? "UNREADABLE objects in bucket " + weakest + "; see 'kintsugi durability'"
-        : "survives %d further shard %s (weakest bucket: %s)%s"
-            .formatted(
-                losses, losses == 1 ? "loss" : "losses", weakest, describeBacklog(durability));
+    var name = weakest.path("bucket").asText();
+    int losses = weakest.path("survives_losses").asInt();
+    if (losses < 0) {
+      return "UNREADABLE objects in bucket " + name + "; see 'kintsugi durability'";
+    }
+    int shards = weakest.path("spare_shards").asInt();
+    var noun = losses == 1 ? "loss" : "losses";
+    var tolerance =
+        shards > losses
+            ? "%d further %s of a disk or server, %d of a shard".formatted(losses, noun, shards)
+            : "%d further shard %s".formatted(losses, noun);
+    return "survives %s (weakest bucket: %s)%s"
+        .formatted(tolerance, name, describeBacklog(durability));
   }
 
   private static String describeBacklog(JsonNode durability) {

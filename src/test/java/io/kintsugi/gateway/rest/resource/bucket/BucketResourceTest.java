@@ -171,7 +171,8 @@ class BucketResourceTest extends RestFixture {
         List.of("disk-7"),
         null,
         null,
-        CatalogContract.AwaitingUpload.NONE);
+        CatalogContract.AwaitingUpload.NONE,
+        0);
   }
 
   @Test
