@@ -60,3 +60,13 @@ BEGIN
     UPDATE bucket SET retained_since = newest WHERE bucket_id = v.bucket_id AND retained_since < newest;
   END IF;
 END $$;
+
+-- The last cursors that this site has handed to a replica. Once the change of a cursor is trimmed,
+-- only this shows that it was in this history: a rollback takes the row away too. Not journaled.
+CREATE TABLE issued_cursor (
+  seq   bigint NOT NULL,
+  proof text NOT NULL,
+  PRIMARY KEY (seq, proof)
+);
+DROP TABLE trimmed_change;
+DROP FUNCTION utc_minute;

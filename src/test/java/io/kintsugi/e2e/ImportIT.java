@@ -18,6 +18,7 @@ import io.vertx.core.json.JsonObject;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -263,6 +264,27 @@ class ImportIT {
             "retagged=old retagged",
             "tagged-here=old tagged-here");
     assertThat(s3().getObjectTagging(r -> r.bucket("plain").key("retagged")).tagSet()).hasSize(1);
+  }
+
+  @Test
+  void restoreBringsBackWhatTheImportRemovedButNotWhatAClientDeleted() {
+    var bucket = fill(source.bucket("undone"), 6);
+    var id = begin(0, "undone");
+    var before = Instant.now();
+    bucket.entries.removeFirst();
+    bucket.add("k1", "null", bytes("junk"));
+    bucket.add("k2", "null", PART, bytes("junk in parts"));
+    assertThat(run(0, "sync " + id).at("/pass/deleted").asInt()).isOne();
+    run(0, "finish " + id);
+    s3().deleteObject(r -> r.bucket("undone").key("k5"));
+
+    var restore = cli("buckets restore undone --to " + before);
+
+    assertThat(restore.code()).as("%s", restore).isZero();
+    assertThat(s3().listObjectsV2(r -> r.bucket("undone")).contents())
+        .extracting(
+            object -> object.key() + "=" + new String(store.get("undone", object.key()), UTF_8))
+        .containsExactly("k0=old", "k1=old", "k2=old", "k3=old", "k4=old");
   }
 
   @Test

@@ -123,9 +123,6 @@ final class SiteModel {
     var seq = database.query("SELECT seq FROM change_sequence").getFirst();
     // This also waits until the journal has the earlier changes.
     workload.recreateBucket(primary);
-    database.execute(
-        "INSERT INTO trimmed_change SELECT utc_minute(at), max(seq) FROM change GROUP BY 1"
-            + " ON CONFLICT (minute) DO UPDATE SET seq = excluded.seq");
     database.execute("DELETE FROM change WHERE seq <= " + seq);
     var repairedAt = Instant.now();
     primary.line().setMode(FaultMode.NONE);

@@ -177,6 +177,8 @@ class SiteFeedIT {
     var ahead = new FeedCursor(cursor.seq() + 1, cursor.proof());
     assertThat(changes(ahead).state()).isEqualTo(CursorState.DIVERGED);
 
+    // The rollback and the new changes come within a moment of the cursor.
+    catalog.sql("DELETE FROM issued_cursor WHERE seq >= " + cursor.seq());
     catalog.sql("UPDATE change SET at = now() WHERE seq = " + cursor.seq());
     logDeletions(3, "forked");
     assertThat(changes(cursor).state()).isEqualTo(CursorState.DIVERGED);
@@ -184,7 +186,6 @@ class SiteFeedIT {
     assertThat(catalog.expectFailure(READ_SITE_HISTORIES, request).code())
         .isEqualTo(FailureCode.UNAVAILABLE);
 
-    catalog.sql("UPDATE change SET at = at + interval '1 minute' WHERE seq >= " + cursor.seq());
     trim(cursor.seq() + 2);
     assertThat(changes(cursor).state()).isEqualTo(CursorState.DIVERGED);
   }

@@ -33,13 +33,7 @@ public final class ChangeLogTrimmer {
   private static final String DELETE_BATCH =
       """
       WITH batch AS (%s AND seq <= $1),
-        deleted AS (DELETE FROM change WHERE seq = ANY (ARRAY(SELECT seq FROM batch))
-                    RETURNING seq, at),
-        expired AS (DELETE FROM trimmed_change
-                     WHERE minute < (SELECT utc_minute(min(at) - interval '30 days') FROM deleted)),
-        noted AS (INSERT INTO trimmed_change
-                  SELECT utc_minute(at), max(seq) FROM deleted, site GROUP BY 1
-                  ON CONFLICT (minute) DO UPDATE SET seq = excluded.seq)
+        deleted AS (DELETE FROM change WHERE seq = ANY (ARRAY(SELECT seq FROM batch)))
       SELECT coalesce(max(seq), $1), coalesce(sum(bytes), 0) FROM batch
       """
           .formatted(PREFIX.formatted("seq > $3", "ASC", MIN_ROW_BYTES));

@@ -26,20 +26,29 @@ import org.jspecify.annotations.Nullable;
 ///
 /// A catalog that has lost changes uses their sequence numbers again. The proof of a cursor is
 /// therefore the log's lineage, which every rebuild replaces, and the time of the change. The time
-/// also reveals a rollback that needed no rebuild. Once the change is trimmed, the log must have
-/// reached its number in its minute.
+/// also reveals a rollback that needed no rebuild. Once the change is trimmed, the cursor must be
+/// among the last that this log has issued.
 public final class SiteChangeQuery {
   private static final String POSITION =
       """
       SELECT seq, lineage::text, now(), (SELECT at FROM change c WHERE c.seq = s.seq) AS end_at,
              (SELECT at FROM change c WHERE c.seq = $1) AS cursor_at,
              seq = $1 OR EXISTS (SELECT FROM change c WHERE c.seq = $1 + 1) AS continues,
-             $2 NOT LIKE '%%/%%' OR EXISTS (SELECT FROM trimmed_change t
-               WHERE minute = left(split_part($2, '/', 2), 16) AND t.seq >= $1) AS trimmed,
+             EXISTS (SELECT FROM issued_cursor i WHERE i.seq = $1 AND proof = $2) AS issued,
              CASE WHEN seq > $1 THEN %s END
         FROM change_sequence s
       """
           .formatted(SynchronousReplication.AWAIT_STANDBY);
+
+  /// A replica is at the cursor that it has sent last, or at the one that it got for it. The others
+  /// allow for responses that it could not store.
+  private static final String ISSUE =
+      """
+      WITH expired AS (
+        DELETE FROM issued_cursor WHERE NOT starts_with($2, split_part(proof, '/', 1))
+            OR (seq <> $3 AND seq < (SELECT seq FROM issued_cursor ORDER BY seq DESC OFFSET 100 LIMIT 1)))
+      INSERT INTO issued_cursor VALUES ($1, $2) ON CONFLICT DO NOTHING
+      """;
 
   /// Only names leave the database, because a body can be large.
   private static final String PAGE =
@@ -77,7 +86,19 @@ public final class SiteChangeQuery {
 
   public static Future<SiteChanges> read(Database db, ReadSiteChanges request) {
     return db.withRepeatableRead()
-        .inTransaction(tx -> locate(tx, request.cursor()).compose(log -> read(tx, request, log)));
+        .inTransaction(tx -> locate(tx, request.cursor()).compose(log -> read(tx, request, log)))
+        .compose(changes -> issue(db, request.cursor(), changes.next()).map(changes));
+  }
+
+  /// If a crash loses the row, the cursor counts as diverged once it is trimmed, which is safe.
+  private static Future<?> issue(Database db, @Nullable FeedCursor sent, FeedCursor next) {
+    if (next.equals(sent)) {
+      return Future.succeededFuture();
+    }
+    return db.inTransaction(tx -> {
+      Database.useAsyncCommit(tx);
+      return Database.run(tx, ISSUE, next.seq(), next.proof(), sent == null ? -1L : sent.seq());
+    });
   }
 
   private static Future<SiteChanges> read(
@@ -109,7 +130,7 @@ public final class SiteChangeQuery {
 
   private static CursorState stateOf(FeedCursor cursor, Row row) {
     var known = proof(row.getString("lineage"), row.getOffsetDateTime("cursor_at"));
-    boolean reached = row.getValue("cursor_at") != null || row.getBoolean("trimmed");
+    boolean reached = row.getValue("cursor_at") != null || row.getBoolean("issued");
     if (!reached || cursor.seq() > row.getLong("seq") || !cursor.proof().startsWith(known)) {
       return CursorState.DIVERGED;
     }

@@ -9,58 +9,51 @@ import io.kintsugi.storage.importer.source.ImportFailures;
 import io.kintsugi.storage.importer.source.SourceBucket;
 import io.vertx.core.Future;
 import java.util.Optional;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/// One bucket in one attempt at a pass.
+/// A bucket at the source and its copy here.
 ///
 /// @param encrypts whether the bucket here encrypts by default
 /// @param locks whether the bucket here has Object Lock
-/// @param issues receives the issues instead of the tally, unless it is null
 public record BucketContext(
-    PassContext pass,
+    CopyContext context,
     String name,
     SourceBucket source,
-    DeletionGuard guard,
     boolean encrypts,
     boolean locks,
     TaskLimiter largeTransfers,
-    @Nullable Consumer<ImportIssue> issues) {
+    CopyListener listener) {
   /// Each holds a stream window and the write path's buffers.
   public static final int LARGE_TRANSFERS = 6;
 
   public static final long LARGE_BYTES = 1 << 20;
 
   /// Runs a transfer, which waits for its turn if it is large.
-  <T> Future<T> transfer(long sizeBytes, Supplier<Future<T>> task) {
+  public <T> Future<T> transfer(long sizeBytes, Supplier<Future<T>> task) {
     return sizeBytes < LARGE_BYTES ? task.get() : largeTransfers.run(task);
   }
 
   public void report(
       ImportIssueCode code, @Nullable String key, @Nullable String versionId, String message) {
-    if (issues == null) {
-      pass.tally().report(code, name, key, versionId, message);
-    } else {
-      issues.accept(new ImportIssue(code, name, key, versionId, UntrustedText.sanitize(message)));
-    }
+    listener.onIssue(new ImportIssue(code, name, key, versionId, UntrustedText.sanitize(message)));
   }
 
   /// Runs an operation on one version, with retries. Returns the issue that it ended with, after
   /// reporting it, or else empty. Fails if the cause is not confined to the version.
   public Future<Optional<ImportIssueCode>> attempt(
       String key, @Nullable String versionId, Supplier<Future<?>> operation) {
-    return pass.retry(() -> operation.get().map(Optional.<ImportIssueCode>empty()))
+    return context
+        .retry(() -> operation.get().map(Optional.<ImportIssueCode>empty()))
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
           var code = ImportFailures.issueOf(failure);
           if (code == null) {
             return Future.failedFuture(cause);
           }
-          // The version is to blame only if the source still works.
           Future<?> working =
-              code == ImportIssueCode.UNREADABLE && !pass.isReplica()
-                  ? source.probe()
+              code == ImportIssueCode.UNREADABLE
+                  ? context.requireWorking(source)
                   : Future.succeededFuture();
           return working.map(_ -> {
             report(code, key, versionId, failure.text());

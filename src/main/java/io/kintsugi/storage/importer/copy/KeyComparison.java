@@ -92,7 +92,7 @@ public record KeyComparison(
 
   /// Returns the source attribute for a kept version. It holds the key's latest time on either
   /// side, so that only a later write replaces the version.
-  String keptMark(String sourceId) {
+  public String keptMark(String sourceId) {
     var times =
         Stream.concat(
             source.stream().map(SourceVersion::modified),
@@ -168,7 +168,7 @@ public record KeyComparison(
     return index;
   }
 
-  boolean isInOrder() {
+  public boolean isInOrder() {
     return firstMisplaced == source.size();
   }
 

@@ -1,17 +1,18 @@
 package io.kintsugi.storage.importer.copy;
 
+import static io.kintsugi.core.diagnostics.InvariantCheck.holds;
 import static java.util.Objects.requireNonNull;
 
-import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteResult;
+import io.kintsugi.contract.catalog.CatalogRetainedContract;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.MakeUndoable;
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.KeptVersionContract;
 import io.kintsugi.contract.importer.KeptVersionContract.DiscardKept;
 import io.kintsugi.contract.importer.KeptVersionContract.KeepVersion;
-import io.kintsugi.contract.importer.SiteBacklogContract.AbsenceRule;
-import io.kintsugi.contract.importer.SiteBucketContract;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
@@ -29,16 +30,27 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /// Brings the versions of one key up to date with the source. In a dry run it only counts the
-/// changes. It sends no request for an unchanged key, and leaves tags and locks to [KeyVerifier].
+/// changes. It sends no request for an unchanged key, and does not follow tags and locks.
 ///
-/// It changes only versions that were imported from this source and that no client has changed
-/// since, and adds nothing to a key that a client has written. For a replica, see `ReplicatedKey`.
+/// The [RemovalRules] decide what happens to the versions that do not fit. Nothing is added to a
+/// key that a client has written here.
 public final class KeySynchronizer {
+  /// How appending the source's versions has gone so far. It only ever gets worse.
+  private enum Appending {
+    INTACT,
+
+    /// A version was skipped.
+    INCOMPLETE,
+
+    /// A version was skipped in a bucket with Object Lock. Later ones may be locked, and the gap
+    /// before them could then never be filled, so the key stays as it is.
+    BLOCKED
+  }
+
   private final BucketContext bucket;
-  private final PassContext pass;
+  private final CopyContext context;
   private final String key;
   private final KeyComparison comparison;
 
@@ -50,17 +62,15 @@ public final class KeySynchronizer {
 
   private final Set<String> listedIds;
 
-  /// Null for an import.
-  private final @Nullable AbsenceRule mode;
+  private final RemovalRules rules;
 
-  /// The copies that a replica keeps until they are in order again, by the source's id.
+  /// The copies that are kept until they are in order again, by the source's id.
   private final Map<String, LocalVersion> displaced = new HashMap<>();
 
   /// False once a copy could not be compared with its original, which may then be gone.
   private boolean originalsAvailable = true;
 
-  private boolean blocked;
-  private boolean appendFailed;
+  private Appending appending = Appending.INTACT;
   private int copyFrom;
 
   /// @param spared obsolete versions that must be neither deleted nor replaced
@@ -70,19 +80,19 @@ public final class KeySynchronizer {
       List<SourceVersion> source,
       List<LocalVersion> local,
       Set<LocalVersion> spared,
-      @Nullable AbsenceRule mode) {
-    this.mode = mode;
+      RemovalRules rules) {
+    this.rules = rules;
     this.bucket = bucket;
     this.key = key;
-    pass = bucket.pass();
+    context = bucket.context();
     listedIds = source.stream().map(SourceVersion::id).collect(Collectors.toSet());
-    var whole = KeyComparison.of(source, local, pass.sourceId());
+    var whole = KeyComparison.of(source, local, context.sourceId());
     var takenIds =
         Stream.concat(spared.stream(), whole.kept().stream())
             .map(LocalVersion::importedId)
             .collect(Collectors.toSet());
     var wanted = source.stream().filter(version -> !takenIds.contains(version.id())).toList();
-    comparison = takenIds.isEmpty() ? whole : KeyComparison.of(wanted, local, pass.sourceId());
+    comparison = takenIds.isEmpty() ? whole : KeyComparison.of(wanted, local, context.sourceId());
     localIds = new LinkedHashSet<>(local.stream().map(LocalVersion::versionId).toList());
     whole.obsolete().stream()
         .filter(version -> !spared.contains(version))
@@ -97,7 +107,7 @@ public final class KeySynchronizer {
     }
     return addMissing()
         .compose(
-            _ -> SequentialFutures.forEach(List.copyOf(obsolete.values()), this::deleteIfGone));
+            _ -> SequentialFutures.forEach(List.copyOf(obsolete.values()), this::removeIfGone));
   }
 
   private Future<?> addMissing() {
@@ -136,7 +146,9 @@ public final class KeySynchronizer {
 
   private Future<?> requireIntact(SourceVersion version) {
     requireCopyable(version);
-    return pass.writes() ? new VersionTransfer(bucket, version).requireIntact() : inspect(version);
+    return context.writes()
+        ? new VersionTransfer(bucket, version).requireIntact()
+        : inspect(version);
   }
 
   private static void requireCopyable(SourceVersion version) {
@@ -167,8 +179,10 @@ public final class KeySynchronizer {
             .map(comparison::copyOf)
             .filter(Objects::nonNull)
             .toList();
-    if (later.isEmpty() || (originalsAvailable && later.stream().allMatch(this::isMovable))) {
-      return SequentialFutures.forEach(later, mode == null ? this::delete : this::displace);
+    if (later.isEmpty()
+        || (originalsAvailable
+            && later.stream().map(rules::onMisplaced).noneMatch(Removal.CONFLICT::equals))) {
+      return SequentialFutures.forEach(later, this::displace);
     }
     bucket.report(
         ImportIssueCode.CONFLICT,
@@ -179,38 +193,35 @@ public final class KeySynchronizer {
     return Future.succeededFuture();
   }
 
-  private boolean isMovable(LocalVersion copy) {
-    return copy.importedId() != null
-        && !copy.isChangedByClient()
-        && (!copy.locked() || mode == AbsenceRule.KEEP_LOCKED);
-  }
-
-  /// The primary may be lost before the version has been copied again.
   private Future<?> displace(LocalVersion copy) {
-    return keep(copy).onSuccess(_ -> displaced.put(requireNonNull(copy.importedId()), copy));
+    var removal = rules.onMisplaced(copy);
+    if (removal.keeps()) {
+      displaced.put(requireNonNull(copy.importedId()), copy);
+    }
+    return remove(copy, removal);
   }
 
   private Future<?> discardDisplaced(SourceVersion version) {
     var old = displaced.remove(version.id());
     return old == null
         ? Future.succeededFuture()
-        : pass.request(
+        : context.request(
             KeptVersionContract.DISCARD_KEPT, new DiscardKept(bucket.name(), old.versionId(), 0));
   }
 
   private Future<?> append(SourceVersion version) {
-    if (blocked) {
+    if (appending == Appending.BLOCKED) {
       return Future.succeededFuture();
     }
     return bucket
         .attempt(key, version.id(), () -> replaceOrAppend(version))
         .onSuccess(issue -> {
           if (issue.isEmpty()) {
-            pass.tally().countCopied(bucket.name(), version);
+            bucket.listener().onCopied(version);
           } else if (issue.get() != ImportIssueCode.CUSTOMER_KEY) {
-            appendFailed = true;
-            // Later versions may be locked, and the gap before them could then never be filled.
-            blocked = bucket.locks() && issue.get() != ImportIssueCode.CHANGED;
+            assert holds(appending != Appending.BLOCKED, "nothing is appended to a blocked key");
+            boolean blocks = bucket.locks() && issue.get() != ImportIssueCode.CHANGED;
+            appending = blocks ? Appending.BLOCKED : Appending.INCOMPLETE;
           }
         })
         .compose(issue ->
@@ -224,17 +235,18 @@ public final class KeySynchronizer {
     if (old == null) {
       return copy(version);
     }
-    requireUnchanged(old);
-    if (version.id().equals(SourceVersion.NULL_ID) && !bucket.locks() && !mustKeep(old)) {
-      return copy(version).onSuccess(_ -> forget(old));
+    var removal = decideOnObsolete(old);
+    if (version.id().equals(SourceVersion.NULL_ID) && !bucket.locks() && !removal.keeps()) {
+      return prepare(old, removal)
+          .compose(_ -> copy(version).onSuccess(_ -> forget(old)).mapEmpty());
     }
     return requireIntact(version)
-        .compose(_ -> delete(old).mapEmpty())
+        .compose(_ -> remove(old, removal).mapEmpty())
         .compose(_ -> copy(version).mapEmpty());
   }
 
   private Future<?> copy(SourceVersion version) {
-    if (!pass.writes()) {
+    if (!context.writes()) {
       return inspect(version);
     }
     return new VersionTransfer(bucket, version)
@@ -242,75 +254,81 @@ public final class KeySynchronizer {
         .onSuccess(localIds::add);
   }
 
-  /// A listing may be incomplete, so the source must confirm each deletion. A primary's history is
-  /// complete, but its replica waits until it has the versions that remain.
-  private Future<?> deleteIfGone(LocalVersion version) {
+  /// Without asking the source, a version is removed only once those that remain are all here.
+  private Future<?> removeIfGone(LocalVersion version) {
     var id = requireNonNull(version.importedId());
-    if (blocked || listedIds.contains(id) || (mode != null && appendFailed)) {
+    boolean waits =
+        rules.trustsListing() ? appending != Appending.INTACT : appending == Appending.BLOCKED;
+    if (waits || listedIds.contains(id)) {
       return Future.succeededFuture();
-    }
-    if (mode != null) {
-      return bucket.attempt(key, id, () -> delete(version));
     }
     return bucket.attempt(
         key,
         id,
         () ->
-            bucket
-                .source()
-                .isDeleted(key, id)
-                .compose(deleted -> {
-                  if (!deleted) {
-                    throw ImportFailures.issue(
-                        ImportIssueCode.CHANGED, "The source did not list it, but still has it.");
-                  }
-                  requireUnchanged(version);
-                  return delete(version)
-                      .onSuccess(_ -> {
-                        pass.tally().countDeleted();
-                        bucket.guard().onDeleted(version);
-                      })
-                      .mapEmpty();
-                }));
+            requireGone(id)
+                .compose(_ -> remove(version, decideOnObsolete(version)).mapEmpty())
+                .onSuccess(_ -> bucket.listener().onRemoved(version)));
   }
 
-  private static void requireUnchanged(LocalVersion version) {
-    if (version.isChangedByClient()) {
+  private Future<?> requireGone(String id) {
+    if (rules.trustsListing()) {
+      return Future.succeededFuture();
+    }
+    return bucket
+        .source()
+        .isDeleted(key, id)
+        .compose(deleted ->
+            deleted
+                ? Future.succeededFuture()
+                : Future.failedFuture(
+                    ImportFailures.issue(
+                        ImportIssueCode.CHANGED, "The source did not list it, but still has it.")));
+  }
+
+  private Removal decideOnObsolete(LocalVersion version) {
+    var removal = rules.onObsolete(version);
+    if (removal == Removal.CONFLICT) {
       throw conflict("It is gone from the source, but its tags or lock were changed here.");
     }
+    return removal;
   }
 
-  /// No other site has a copy of a version with SSE-C.
-  private boolean mustKeep(LocalVersion version) {
-    return mode == AbsenceRule.KEEP
-        || mode == AbsenceRule.KEEP_LOCKED
-        || (mode != null && requireNonNull(version.visible()).customerKey());
+  private Future<?> remove(LocalVersion version, Removal removal) {
+    assert holds(removal != Removal.CONFLICT, "a version in conflict stays");
+    assert holds(localIds.contains(version.versionId()), "a version is removed once");
+    if (!context.writes()) {
+      return Future.succeededFuture();
+    }
+
+    Future<?> removed =
+        removal.keeps()
+            ? context.request(
+                KeptVersionContract.KEEP_VERSION,
+                new KeepVersion(
+                    bucket.name(), key, version.versionId(), removal == Removal.KEEP_LOCKED))
+            : prepare(version, removal).compose(_ -> delete(version));
+    return removed.onSuccess(_ -> forget(version));
   }
 
-  private Future<?> keep(LocalVersion version) {
-    var request =
-        new KeepVersion(bucket.name(), key, version.versionId(), mode == AbsenceRule.KEEP_LOCKED);
-    return pass.request(KeptVersionContract.KEEP_VERSION, request).onSuccess(_ -> forget(version));
+  /// Must precede the deletion or the commit that removes the version.
+  private Future<?> prepare(LocalVersion version, Removal removal) {
+    return removal == Removal.RETAIN && context.writes()
+        ? context.request(
+            CatalogRetainedContract.MAKE_UNDOABLE,
+            new MakeUndoable(bucket.name(), key, version.versionId()))
+        : Future.succeededFuture();
   }
 
   /// Bypasses a governance retention, as whoever deleted the original must have.
-  private Future<?> delete(LocalVersion version) {
-    if (!pass.writes()) {
-      return Future.succeededFuture();
-    }
-    // The primary may have lifted a legal hold and deleted the version between two visits.
-    if (mustKeep(version) || (mode != null && version.locked())) {
-      return keep(version);
-    }
+  private Future<DeleteResult> delete(LocalVersion version) {
     var entry = new DeleteKey(key, version.versionId(), WritePrecondition.NONE, true);
-    var method =
-        mode == null ? CatalogContract.DELETE_OBJECTS : SiteBucketContract.DELETE_REPLICA_OBJECTS;
-    return pass.request(method, new DeleteObjects(bucket.name(), List.of(entry)))
+    return context
+        .request(context.deleteMethod(), new DeleteObjects(bucket.name(), List.of(entry)))
         .map(result -> {
           if (result.keys().getFirst().failedCode() != null) {
             throw conflict("It is gone from the source, but Object Lock protects it here.");
           }
-          forget(version);
           return result;
         });
   }

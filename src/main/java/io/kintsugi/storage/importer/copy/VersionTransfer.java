@@ -53,19 +53,19 @@ import org.jspecify.annotations.Nullable;
 ///
 /// The catalog compares the ETag that the write path has computed with the source's, so data that
 /// was damaged on the way is never committed.
-final class VersionTransfer {
+public final class VersionTransfer {
   private static final String CALLER = "import";
   private static final int CONCURRENT_PARTS = 4;
 
   private final BucketContext bucket;
-  private final PassContext pass;
+  private final CopyContext context;
   private final SourceBucket source;
   private final SourceVersion version;
 
-  VersionTransfer(BucketContext bucket, SourceVersion version) {
+  public VersionTransfer(BucketContext bucket, SourceVersion version) {
     this.bucket = bucket;
     this.version = version;
-    pass = bucket.pass();
+    context = bucket.context();
     source = bucket.source();
   }
 
@@ -75,13 +75,14 @@ final class VersionTransfer {
   Future<String> copy(@Nullable String predecessor) {
     var identity = new HashMap<String, String>();
     identity.put(ImportAttributes.ID, version.id());
-    identity.put(ImportAttributes.SOURCE, pass.sourceId());
+    identity.put(ImportAttributes.SOURCE, context.sourceId());
     identity.put(ImportAttributes.MODIFIED, version.modified().toString());
     if (predecessor != null) {
       identity.put(ImportAttributes.PREDECESSOR, predecessor);
     }
     if (version.isMarker()) {
-      return pass.request(
+      return context
+          .request(
               CatalogImportContract.IMPORT_DELETE_MARKER,
               new ImportDeleteMarker(bucket.name(), version.key(), identity))
           .map(ImportedMarker::versionId);
@@ -106,7 +107,7 @@ final class VersionTransfer {
   private Future<String> put(
       SourceBucket.Download download, SourceMetadata metadata, Map<String, String> identity) {
     boolean whole = version.parts() == 0;
-    var sink = pass.env().streams().offer();
+    var sink = context.env().streams().offer();
     var request =
         new PutObject(
             bucket.name(),
@@ -131,7 +132,7 @@ final class VersionTransfer {
             download,
             version.sizeBytes(),
             sink,
-            pass.env().bus().requestWithBody(sink, ObjectContract.PUT_OBJECT, request),
+            context.env().bus().requestWithBody(sink, ObjectContract.PUT_OBJECT, request),
             expected == null ? null : expected.algorithm(),
             expected)
         .map(stored -> noteEtag(stored.versionId(), stored.info()));
@@ -203,7 +204,7 @@ final class VersionTransfer {
                     uploadParts(upload, metadata).recover(cause -> abort(upload, cause))));
   }
 
-  Future<SourceMetadata> describe() {
+  public Future<SourceMetadata> describe() {
     return source.head(version, 0).compose(response -> source.describe(version, response, false));
   }
 
@@ -218,7 +219,8 @@ final class VersionTransfer {
     Future<Map<String, String>> withKey =
         encryption == null
             ? Future.succeededFuture(headers)
-            : pass.request(
+            : context
+                .request(
                     ObjectContract.CREATE_DATA_KEY,
                     new CreateDataKey(bucket.name(), version.key(), encryption))
                 .map(key -> EncryptionMetadata.withKey(headers, key.value()));
@@ -230,9 +232,9 @@ final class VersionTransfer {
               metadata.contentType(),
               stored,
               metadata.metadata(),
-              pass.env().clock().instant(),
+              context.env().clock().instant(),
               attributes(identity, metadata, metadata.hasDigestEtag(version)));
-      return pass.request(
+      return context.request(
           CatalogMultipartContract.CREATE_UPLOAD,
           new CreateUpload(bucket.name(), version.key(), info));
     });
@@ -247,7 +249,8 @@ final class VersionTransfer {
             numbers,
             CONCURRENT_PARTS,
             number ->
-                pass.retry(() ->
+                context
+                    .retry(() ->
                         putPart(upload, number, checksum == null ? null : checksum.algorithm()))
                     .map(part -> {
                       storedBytes[0] += part.sizeBytes();
@@ -258,7 +261,7 @@ final class VersionTransfer {
                       return part;
                     }))
         .compose(_ ->
-            pass.request(
+            context.request(
                 CatalogMultipartContract.COMPLETE_UPLOAD,
                 new CompleteUpload(
                     bucket.name(),
@@ -280,7 +283,7 @@ final class VersionTransfer {
         only ? 0 : number,
         download -> {
           long sizeBytes = only ? version.sizeBytes() : download.response().contentLength();
-          var sink = pass.env().streams().offer();
+          var sink = context.env().streams().offer();
           var request =
               new PutPart(
                   bucket.name(),
@@ -291,14 +294,15 @@ final class VersionTransfer {
                   sink.offer(),
                   null,
                   CALLER);
-          var stored = pass.env().bus().requestWithBody(sink, ObjectContract.PUT_PART, request);
+          var stored = context.env().bus().requestWithBody(sink, ObjectContract.PUT_PART, request);
           return store(download, sizeBytes, sink, stored, algorithm, null);
         });
   }
 
   /// An upload that remains is aborted by the next attempt.
   private Future<String> abort(Upload upload, Throwable cause) {
-    return pass.request(
+    return context
+        .request(
             CatalogMultipartContract.ABORT_UPLOAD,
             new AbortUpload(bucket.name(), version.key(), upload.uploadId()))
         .transform(_ -> Future.failedFuture(cause));
@@ -308,11 +312,12 @@ final class VersionTransfer {
     return bucket.transfer(
         version.sizeBytes(),
         () -> {
-          pass.requireActive();
+          context.requireActive();
           return source
               .get(version, part)
               .compose(download ->
-                  pass.stoppable(
+                  context
+                      .stoppable(
                           Future.succeededFuture(download).compose(consumer), download::close)
                       .andThen(_ -> download.close()));
         });
@@ -326,7 +331,7 @@ final class VersionTransfer {
       Future<T> response,
       @Nullable ChecksumAlgorithm algorithm,
       @Nullable ObjectChecksum expected) {
-    var calculator = new ChecksumCalculator(pass.env(), algorithm);
+    var calculator = new ChecksumCalculator(context.env(), algorithm);
     var sent =
         read(download, sizeBytes, bytes -> calculator.update(bytes).compose(_ -> sink.write(bytes)))
             .map(_ -> {
@@ -345,7 +350,7 @@ final class VersionTransfer {
                 sent.failed() && isOfSource(sent.cause())
                     ? Future.<T>failedFuture(sent.cause())
                     : response);
-    return pass.stoppable(outcome, () -> sink.abort(pass.stop()));
+    return context.stoppable(outcome, () -> sink.abort(context.stop()));
   }
 
   private static boolean isOfSource(Throwable cause) {
@@ -358,7 +363,7 @@ final class VersionTransfer {
       SourceBucket.Download download, long sizeBytes, Function<Buffer, Future<?>> consumer) {
     long[] remainingBytes = {sizeBytes};
     return SequentialFutures.repeat(() -> {
-      pass.requireActive();
+      context.requireActive();
       return source
           .read(download)
           .compose(bytes -> {
@@ -369,13 +374,13 @@ final class VersionTransfer {
             }
             return length == 0
                 ? Future.succeededFuture(false)
-                : pass.throttle(length).compose(_ -> consumer.apply(bytes).map(true));
+                : context.throttle(length).compose(_ -> consumer.apply(bytes).map(true));
           });
     });
   }
 
   /// Downloads the version and returns the ETag that it would have with these parts.
-  Future<String> computeEtag(List<Long> partSizes) {
+  public Future<String> computeEtag(List<Long> partSizes) {
     var etag = new EtagCalculator(partSizes);
     return download(
             0,
@@ -383,7 +388,7 @@ final class VersionTransfer {
                 read(
                     download,
                     version.sizeBytes(),
-                    bytes -> pass.env().compute(() -> etag.update(bytes))))
+                    bytes -> context.env().compute(() -> etag.update(bytes))))
         .map(_ -> etag.finish());
   }
 

@@ -1,6 +1,5 @@
 package io.kintsugi.storage.importer.pass;
 
-import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.authorization.PublicAccessBlock;
@@ -17,9 +16,6 @@ import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
-import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
-import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
-import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadPage;
 import io.kintsugi.contract.importer.CatalogImportContract;
 import io.kintsugi.contract.importer.CatalogImportContract.BucketClaim;
 import io.kintsugi.contract.importer.CatalogImportContract.ListBucketClaims;
@@ -27,7 +23,6 @@ import io.kintsugi.contract.importer.CatalogImportContract.SaveBucketClaim;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.ReplicationContract;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
-import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionContract.GetRetentionPolicy;
@@ -35,13 +30,10 @@ import io.kintsugi.contract.retention.RetentionRule;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
-import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.storage.importer.copy.BucketContext;
-import io.kintsugi.storage.importer.copy.DeletionGuard;
-import io.kintsugi.storage.importer.copy.DeletionPolicy;
-import io.kintsugi.storage.importer.copy.PassContext;
+import io.kintsugi.storage.importer.copy.DeletionRound.Phase;
+import io.kintsugi.storage.importer.copy.LeftoverUploads;
 import io.kintsugi.storage.importer.source.ImportFailures;
 import io.kintsugi.storage.importer.source.SourceBucket;
 import io.vertx.core.Future;
@@ -54,7 +46,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -63,7 +54,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// The claim remembers each setting as it was last imported. One that differs from that was changed
 /// here, and is left alone.
-public final class BucketPreparation {
+final class BucketPreparation {
   private static final String LIFECYCLE = BucketDocumentKind.LIFECYCLE.storedName();
 
   /// Would expose, hide or expire the objects that a bucket had before, so a merge skips them.
@@ -87,7 +78,7 @@ public final class BucketPreparation {
   private final String name;
   private final SourceBucket source;
   private final MinioSource minio;
-  private final DeletionGuard guard;
+  private final BucketCatchUp catchUp;
   private final Set<String> unanswered = new HashSet<>();
   private final Map<String, String> local = new HashMap<>();
   private final Map<String, String> imported = new HashMap<>();
@@ -102,8 +93,12 @@ public final class BucketPreparation {
   private boolean onPrimary;
 
   BucketPreparation(
-      PassContext pass, String name, SourceBucket source, MinioSource minio, DeletionGuard guard) {
-    this.guard = guard;
+      PassContext pass,
+      String name,
+      SourceBucket source,
+      MinioSource minio,
+      BucketCatchUp catchUp) {
+    this.catchUp = catchUp;
     this.minio = minio;
     this.pass = pass;
     this.name = name;
@@ -111,7 +106,7 @@ public final class BucketPreparation {
   }
 
   /// @param reports false if an earlier attempt at this pass has reported the bucket's issues
-  public Future<BucketContext> run(boolean reports) {
+  Future<BucketContext> run(boolean reports) {
     return new SourceSettingsReader(pass, name, source, minio)
         .read()
         .compose(settings -> {
@@ -131,11 +126,10 @@ public final class BucketPreparation {
                   pass,
                   name,
                   source,
-                  guard,
                   has(BucketDocumentKind.ENCRYPTION),
                   has(BucketDocumentKind.OBJECT_LOCK),
                   new TaskLimiter(BucketContext.LARGE_TRANSFERS),
-                  null);
+                  catchUp);
           if (reports) {
             issues.forEach(issue -> context.report(issue.getKey(), null, null, issue.getValue()));
           }
@@ -220,7 +214,7 @@ public final class BucketPreparation {
     } else if (bucket.usage().objects() > 0 || onPrimary) {
       imported.putAll(KEPT_BY_MERGE);
     }
-    guard.restore(DeletionPolicy.of(imported), bucket.created());
+    catchUp.restore(DeletionPolicy.of(imported), bucket.created());
     return saveClaim();
   }
 
@@ -242,7 +236,7 @@ public final class BucketPreparation {
   }
 
   Future<Void> saveClaim() {
-    imported.put(DeletionPolicy.CLAIM_ENTRY, JsonCodec.encodeToString(guard.policy()));
+    imported.put(DeletionPolicy.CLAIM_ENTRY, JsonCodec.encodeToString(catchUp.policy()));
     var next =
         new BucketClaim(
             name, pass.row().id(), bucket == null ? null : bucket.created(), imported, false);
@@ -286,7 +280,7 @@ public final class BucketPreparation {
       }
     } else if (pass.kind().compares()) {
       issues.add(Map.entry(ImportIssueCode.DIFFERENT, subject + ": It differs from the source's."));
-    } else if (subject.equals(LIFECYCLE) && guard.policy().hold() != null) {
+    } else if (subject.equals(LIFECYCLE) && catchUp.policy().hold() != null) {
       pendingLifecycle = setting.getValue();
     } else if (pass.writes()) {
       return follow(subject, setting.getValue());
@@ -297,7 +291,7 @@ public final class BucketPreparation {
   private Future<?> follow(String subject, String text) {
     boolean exists = !local.getOrDefault(subject, "").isEmpty();
     if (exists && text.isEmpty() && PERMANENT.contains(subject)) {
-      guard.markRecreated();
+      catchUp.markRecreated();
       imported.put(subject, KEPT);
       return Future.succeededFuture();
     }
@@ -309,7 +303,7 @@ public final class BucketPreparation {
     // New versions may depend on the permanent settings.
     return !imported.containsKey(subject) || (!exists && PERMANENT.contains(subject))
         ? replace(subject, text)
-        : guard.changeSetting(() -> replace(subject, text), () -> imported.put(subject, KEPT));
+        : catchUp.changeSetting(() -> replace(subject, text), () -> imported.put(subject, KEPT));
   }
 
   private Future<?> replace(String subject, String text) {
@@ -334,7 +328,7 @@ public final class BucketPreparation {
     if (!pass.writes() || !digest(rules).equals(imported.get(LIFECYCLE))) {
       return Future.succeededFuture();
     }
-    if (guard.policy().hold() == null && !guard.hasKeptCopies()) {
+    if (catchUp.policy().hold() == null && catchUp.phase() != Phase.KEEPING) {
       return pendingLifecycle == null
           ? Future.succeededFuture()
           : follow(LIFECYCLE, pendingLifecycle);
@@ -344,7 +338,7 @@ public final class BucketPreparation {
     }
     var message = "lifecycle: The rules are left out, because they could expire the last copies.";
     pass.tally().report(ImportIssueCode.SETTING, name, null, null, message);
-    if (guard.hasKeptCopies()) {
+    if (catchUp.phase() == Phase.KEEPING) {
       return replace(LIFECYCLE, "").onSuccess(_ -> imported.put(LIFECYCLE, KEPT));
     }
     return rules.isEmpty() ? Future.succeededFuture() : replace(LIFECYCLE, "");
@@ -430,37 +424,9 @@ public final class BucketPreparation {
 
   /// Frees the parts that an interrupted attempt has left.
   private Future<Void> abortLeftoverUploads() {
-    return pass.writes() ? abortUploads(pass.env(), name) : Future.succeededFuture();
-  }
-
-  public static Future<Void> abortUploads(RuntimeEnvironment env, String bucket) {
-    return abortUploads(env, bucket, CatalogMultipartContract.LIST_UPLOADS);
-  }
-
-  public static Future<Void> abortUploads(
-      RuntimeEnvironment env, String bucket, RpcMethod<ListUploads, UploadPage> list) {
-    var next = new AtomicReference<>(new ListUploads(bucket, "", null, null, 1_000));
-    return SequentialFutures.repeat(() ->
-        env.bus()
-            .request(list, requireNonNull(next.get()))
-            .compose(page -> {
-              if (page.truncated()) {
-                var last = page.uploads().getLast();
-                next.set(new ListUploads(bucket, "", last.key(), last.uploadId(), 1_000));
-              }
-              var own =
-                  page.uploads().stream()
-                      .filter(upload -> ImportAttributes.isImported(upload.info().attributes()))
-                      .toList();
-              return SequentialFutures.forEach(
-                      own,
-                      upload ->
-                          env.bus()
-                              .request(
-                                  CatalogMultipartContract.ABORT_UPLOAD,
-                                  new AbortUpload(bucket, upload.key(), upload.uploadId())))
-                  .map(page.truncated());
-            }));
+    return pass.writes()
+        ? LeftoverUploads.abort(pass.env(), name, CatalogMultipartContract.LIST_UPLOADS)
+        : Future.succeededFuture();
   }
 
   private static KintsugiException conflict(String message) {

@@ -23,10 +23,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.storage.importer.copy.BucketContext;
-import io.kintsugi.storage.importer.copy.BucketWalker;
-import io.kintsugi.storage.importer.copy.DeletionGuard;
-import io.kintsugi.storage.importer.copy.DeletionPolicy;
-import io.kintsugi.storage.importer.copy.PassContext;
+import io.kintsugi.storage.importer.copy.DeletionHold;
 import io.kintsugi.storage.importer.source.HistoryAssembler;
 import io.kintsugi.storage.importer.source.ImportFailures;
 import io.kintsugi.storage.importer.source.SourceBucket;
@@ -39,6 +36,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -208,13 +206,14 @@ final class ImportPass {
         .compose(_ -> {
           var source = open(name);
           var identity = identities.getOrDefault(name, "");
-          var guard =
-              new DeletionGuard(pass, name, identity, () -> readIdentity(name), afterKey != null);
-          var preparation = new BucketPreparation(pass, name, source, minio, guard);
+          var catchUp =
+              new BucketCatchUp(pass, name, identity, () -> readIdentity(name), afterKey != null);
+          var preparation = new BucketPreparation(pass, name, source, minio, catchUp);
           var visited =
               preparation
                   .run(afterKey == null)
-                  .compose(bucket -> walk(bucket, bucketsDone, afterKey, minio.isDetected()))
+                  .compose(
+                      bucket -> walk(bucket, catchUp, bucketsDone, afterKey, minio.isDetected()))
                   .compose(_ -> preparation.settleLifecycle().mapEmpty())
                   .compose(_ -> preparation.saveClaim())
                   .compose(_ -> preparation.applyQuota().mapEmpty());
@@ -243,15 +242,18 @@ final class ImportPass {
   }
 
   private Future<Void> walk(
-      BucketContext bucket, int bucketsDone, @Nullable String afterKey, boolean hidesKeys) {
-    return new BucketWalker(bucket, bucketsDone, requireNonNullElse(afterKey, ""), hidesKeys)
+      BucketContext bucket,
+      BucketCatchUp catchUp,
+      int bucketsDone,
+      @Nullable String afterKey,
+      boolean hidesKeys) {
+    Function<String, BucketWalker> walkAfter =
+        key -> new BucketWalker(pass, bucket, catchUp, bucketsDone, key, hidesKeys);
+    return walkAfter
+        .apply(requireNonNullElse(afterKey, ""))
         .run()
         .compose(_ ->
-            pass.writes()
-                ? bucket
-                    .guard()
-                    .settle(bucket, new BucketWalker(bucket, bucketsDone, "", hidesKeys))
-                : Future.succeededFuture());
+            pass.writes() ? catchUp.settle(bucket, walkAfter.apply("")) : Future.succeededFuture());
   }
 
   private Future<List<BucketClaim>> listOwnClaims(@Nullable String bucket) {
@@ -273,12 +275,12 @@ final class ImportPass {
     var name = claim.bucket();
     var policy = DeletionPolicy.of(claim.settings()).afterVanishing();
     pass.tally().clearHold(name);
-    if (policy.hold() != null && policy.hold().deletes() != null) {
+    if (policy.hold() != null && policy.hold().decision() != DeletionHold.Decision.OPEN) {
       return Future.succeededFuture();
     }
     var message =
         "%s It was kept here, without imported lifecycle rules. Restore it, delete it here, or run `kintsugi import sync %s --keep-copies %s`."
-            .formatted(DeletionPolicy.HoldReason.VANISHED.describe(), pass.row().id(), name);
+            .formatted(DeletionHold.Reason.VANISHED.describe(), pass.row().id(), name);
     var code = pass.kind().compares() ? ImportIssueCode.DIFFERENT : ImportIssueCode.CONFLICT;
     return pass.request(CatalogContract.GET_BUCKET, new GetBucket(name))
         .compose(_ -> BucketPreparation.removeImportedLifecycle(pass, claim))

@@ -6,6 +6,7 @@ import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.importer.CatalogImportContract;
 import io.kintsugi.contract.importer.CatalogImportContract.DeleteImportRow;
 import io.kintsugi.contract.importer.CatalogImportContract.HiddenKeys;
@@ -29,8 +30,8 @@ import io.kintsugi.contract.importer.ImportContract.StartImport;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.ValidationErrors;
-import io.kintsugi.storage.importer.copy.DeletionPolicy;
-import io.kintsugi.storage.importer.copy.ImportTransitions;
+import io.kintsugi.storage.importer.copy.DeletionHold;
+import io.kintsugi.storage.importer.copy.LeftoverUploads;
 import io.kintsugi.storage.importer.source.SourceConnector;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -293,8 +294,9 @@ public final class ImportRequestHandler {
             throw KintsugiException.notFound(row.id() + " has no bucket " + decision.bucket());
           }
           var claim = found.claims().getFirst();
-          var policy = DeletionPolicy.of(claim.settings()).afterDecision(decision);
-          return new SaveBucketClaim(policy.storeIn(claim), term.epoch());
+          var policy = DeletionPolicy.of(claim.settings());
+          var decided = policy.withHold(DeletionHold.decide(policy.hold(), decision));
+          return new SaveBucketClaim(decided.storeIn(claim), term.epoch());
         });
   }
 
@@ -335,6 +337,9 @@ public final class ImportRequestHandler {
         .compose(found ->
             SequentialFutures.forEach(
                 found.claims().stream().filter(claim -> claim.importId().equals(id)).toList(),
-                claim -> BucketPreparation.abortUploads(term, claim.bucket()).otherwiseEmpty()));
+                claim ->
+                    LeftoverUploads.abort(
+                            term, claim.bucket(), CatalogMultipartContract.LIST_UPLOADS)
+                        .otherwiseEmpty()));
   }
 }

@@ -23,8 +23,6 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.Schedules;
 import io.kintsugi.core.UntrustedText;
-import io.kintsugi.storage.importer.copy.ImportTransitions;
-import io.kintsugi.storage.importer.copy.PassContext;
 import io.kintsugi.storage.importer.source.SourceConnector;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -157,7 +155,7 @@ public final class ImportScheduler {
 
   /// Stops the import's pass if it is running, and returns the row with the position to resume
   /// from.
-  public ImportRow stop(ImportRow row) {
+  ImportRow stop(ImportRow row) {
     var pass = activeOf(row.id());
     if (pass == null) {
       return row;

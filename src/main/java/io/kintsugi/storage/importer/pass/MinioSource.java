@@ -23,7 +23,6 @@ import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.SequentialFutures;
-import io.kintsugi.storage.importer.copy.PassContext;
 import io.kintsugi.storage.importer.source.ImportFailures;
 import io.kintsugi.storage.importer.source.SourceClient;
 import io.vertx.core.Future;

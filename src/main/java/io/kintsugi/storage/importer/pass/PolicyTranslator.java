@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /// Converts a source's bucket policy to one that allows no more here than it did there.
 ///
 /// An `Allow` that cannot be kept is left out, and a `Deny` is made stricter until it is valid.
-public final class PolicyTranslator {
+final class PolicyTranslator {
   /// MinIO applies bucket policies only to anonymous requests, and names are not those of AWS's
   /// accounts. A statement that selects users could therefore admit others here.
   private static final Pattern SELECTS_USERS =
@@ -29,7 +29,7 @@ public final class PolicyTranslator {
   private static final int MAX_POLICY_BYTES = 32 * 1024;
 
   /// @param policy null if no statement is left
-  public record Translation(@Nullable String policy, List<String> omissions) {}
+  record Translation(@Nullable String policy, List<String> omissions) {}
 
   private final String bucket;
   private final JsonObject original;
@@ -43,7 +43,7 @@ public final class PolicyTranslator {
   }
 
   /// @param anonymousOnly whether the source applies the policy only to anonymous requests
-  public static Translation translate(String bucket, String text, boolean anonymousOnly) {
+  static Translation translate(String bucket, String text, boolean anonymousOnly) {
     if (text.getBytes(StandardCharsets.UTF_8).length > MAX_POLICY_BYTES) {
       throw ImportFailures.issue(
           ImportIssueCode.REFUSED,

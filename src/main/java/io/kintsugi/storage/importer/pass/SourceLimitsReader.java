@@ -12,7 +12,6 @@ import io.kintsugi.contract.importer.CatalogImportContract.ListBucketClaims;
 import io.kintsugi.contract.importer.ImportContract.ImportStep;
 import io.kintsugi.contract.tree.TreeContract;
 import io.kintsugi.core.SequentialFutures;
-import io.kintsugi.storage.importer.copy.PassContext;
 import io.kintsugi.storage.importer.source.ImportFailures;
 import io.vertx.core.Future;
 import java.util.List;

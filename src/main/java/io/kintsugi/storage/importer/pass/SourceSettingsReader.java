@@ -14,7 +14,6 @@ import io.kintsugi.contract.retention.RetentionRule;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
-import io.kintsugi.storage.importer.copy.PassContext;
 import io.kintsugi.storage.importer.source.ImportFailures;
 import io.kintsugi.storage.importer.source.SourceBucket;
 import io.kintsugi.storage.importer.source.SourceClient;

@@ -7,7 +7,7 @@ import io.kintsugi.contract.importer.SiteBucketContract.ExportSiteBuckets;
 import io.kintsugi.contract.importer.SiteBucketContract.SiteBucket;
 import io.kintsugi.contract.importer.SiteBucketContract.SiteBucketPage;
 import io.kintsugi.core.KeyedSerialExecutor;
-import io.kintsugi.storage.importer.pass.BucketPreparation;
+import io.kintsugi.storage.importer.copy.LeftoverUploads;
 import io.kintsugi.storage.importer.source.ImportFailures;
 import io.vertx.core.Future;
 import java.util.HashMap;
@@ -102,8 +102,7 @@ final class BucketApplier {
 
   private Future<Void> abortLeftovers(String bucket) {
     return cleaned.add(bucket)
-        ? BucketPreparation.abortUploads(
-                replica.term, bucket, SiteBucketContract.LIST_REPLICA_UPLOADS)
+        ? LeftoverUploads.abort(replica.term, bucket, SiteBucketContract.LIST_REPLICA_UPLOADS)
             .otherwiseEmpty()
         : Future.succeededFuture();
   }

@@ -7,8 +7,8 @@ import io.kintsugi.contract.importer.SiteBacklogContract.AdmitDeletions;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogItem;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogLane;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogSummary;
-import io.kintsugi.storage.importer.copy.DeletionPolicy;
-import io.kintsugi.storage.importer.copy.DeletionPolicy.Hold;
+import io.kintsugi.storage.importer.copy.DeletionHold;
+import io.kintsugi.storage.importer.copy.DeletionRound;
 import io.kintsugi.storage.importer.site.SiteComparison.Scan;
 import io.vertx.core.Future;
 import java.util.HashMap;
@@ -20,11 +20,11 @@ final class HoldDecisions {
   private HoldDecisions() {}
 
   /// Returns the holds that wait for a decision, by bucket.
-  static Map<String, Hold> holds(BacklogSummary summary) {
-    var holds = new HashMap<String, Hold>();
+  static Map<String, DeletionHold> holds(BacklogSummary summary) {
+    var holds = new HashMap<String, DeletionHold>();
     for (var entry : summary.skipped()) {
       var hold = Scan.of(entry.item()).hold();
-      if (hold != null && hold.deletes() == null) {
+      if (hold != null && hold.decision() == DeletionHold.Decision.OPEN) {
         holds.put(entry.item().bucket(), hold);
       }
     }
@@ -44,11 +44,11 @@ final class HoldDecisions {
       var request = new AdmitDeletions(bucket, decision.versions(), replica.term.epoch());
       return replica.write(SiteBacklogContract.ADMIT_DELETIONS, request);
     }
-    var hold = new DeletionPolicy("", held, null).afterDecision(decision).hold();
+    var hold = DeletionHold.decide(held, decision);
     var absence = decision.deletes() ? AbsenceRule.SPARE : AbsenceRule.KEEP_LOCKED;
     var item =
         BacklogItem.ofBucket(
             BacklogLane.COMPARISON, bucket, replica.term.clock().instant(), absence);
-    return replica.add(List.of(Scan.from("", hold, 0).storeIn(item)));
+    return replica.add(List.of(Scan.from("", DeletionRound.start(hold)).storeIn(item)));
   }
 }

@@ -9,7 +9,6 @@ import io.kintsugi.contract.importer.SiteBacklogContract.BacklogLane;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogOutcome;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.storage.importer.copy.BucketContext;
-import io.kintsugi.storage.importer.copy.DeletionGuard;
 import io.kintsugi.storage.importer.site.BucketApplier.OpenBucket;
 import io.kintsugi.storage.importer.site.ReplicaContext.ComparedKeys;
 import io.kintsugi.storage.importer.source.ImportFailures;
@@ -101,7 +100,8 @@ final class KeyApplier {
             throw ImportFailures.issue(
                 ImportIssueCode.CHANGED, "Its bucket has no versioning yet.");
           }
-          return key.synchronize(contextOf(item, open, issue), item.absence());
+          return key.synchronize(
+              contextOf(item, open, issue), new ReplicaRules(item.absence(), item.lane()));
         })
         .map(_ -> {
           CrashPoint.SITE_KEY_COPIED.hit();
@@ -138,12 +138,10 @@ final class KeyApplier {
     var applied = open.applied();
     var source = new SourceBucket(replica.term, replica.downloads.within(name));
     source.configure(open.versioned(), applied.locks());
-    var guard = new DeletionGuard(replica.pass, name, "", () -> Future.succeededFuture(""), false);
     return new BucketContext(
         replica.pass,
         name,
         source,
-        guard,
         applied.encrypts(),
         applied.locks(),
         item.lane() == BacklogLane.FOUND ? foundTransfers : feedTransfers,

@@ -21,7 +21,7 @@ import io.kintsugi.contract.importer.SiteFeedContract.SiteHistory;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.PagingLoop;
 import io.kintsugi.core.bus.RpcMethod;
-import io.kintsugi.storage.importer.copy.PassContext;
+import io.kintsugi.storage.importer.copy.CopyContext;
 import io.kintsugi.storage.importer.source.SourceClient;
 import io.kintsugi.storage.importer.source.SourceConnector;
 import io.vertx.core.Future;
@@ -57,7 +57,7 @@ final class ReplicaContext {
 
   final LeaseTerm term;
   final SiteFollower.Link link;
-  final PassContext pass;
+  final CopyContext pass;
   final SiteClient client;
   final SiteBuckets buckets;
 
@@ -73,7 +73,7 @@ final class ReplicaContext {
   ReplicaContext(LeaseTerm term, SourceConnector connector, SiteFollower.Link link) {
     this.term = term;
     this.link = link;
-    pass = PassContext.ofReplica(term, link.source(), link.bytesPerSecond());
+    pass = new ReplicaCopyContext(term, link.bytesPerSecond());
     downloads = connector.openServer(link.source(), link.credentials());
     var feed = connector.openServer(link.source(), link.credentials());
     client = new SiteClient(term, feed, link.siteId(), link.peerId());

@@ -9,7 +9,6 @@ import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
-import io.kintsugi.contract.importer.SiteBacklogContract.AbsenceRule;
 import io.kintsugi.contract.importer.SiteBucketContract;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteHistory;
 import io.kintsugi.contract.model.object.ImportAttributes;
@@ -18,7 +17,6 @@ import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.storage.importer.copy.BucketContext;
 import io.kintsugi.storage.importer.copy.KeyComparison;
-import io.kintsugi.storage.importer.copy.KeyComparison.Loss;
 import io.kintsugi.storage.importer.copy.KeySynchronizer;
 import io.kintsugi.storage.importer.source.SourceVersion;
 import io.vertx.core.Future;
@@ -31,23 +29,23 @@ import java.util.Map;
 ///
 /// No client writes to a replica, so every version here counts as a copy, also one that was written
 /// while this site was the primary.
-public final class ReplicatedKey {
+final class ReplicatedKey {
   private final String key;
   private final List<LocalVersion> local;
   private final KeyComparison comparison;
 
-  public ReplicatedKey(SiteHistory history, List<LocalVersion> versions) {
+  ReplicatedKey(SiteHistory history, List<LocalVersion> versions) {
     key = history.key();
     local = versions.stream().map(version -> version.asCopyFrom(SITE_SOURCE)).toList();
     var source = history.versions().stream().map(version -> SourceVersion.of(key, version));
     comparison = KeyComparison.of(source.toList(), local, SITE_SOURCE);
   }
 
-  public KeyComparison comparison() {
+  KeyComparison comparison() {
     return comparison;
   }
 
-  public boolean differs() {
+  boolean differs() {
     return !comparison.isComplete()
         || !comparison.obsolete().isEmpty()
         || comparison.source().stream().anyMatch(this::hasOtherAttributes);
@@ -62,28 +60,29 @@ public final class ReplicatedKey {
   }
 
   /// Reports to the bucket what it has to skip.
-  Future<?> synchronize(BucketContext bucket, AbsenceRule mode) {
+  Future<?> synchronize(BucketContext bucket, ReplicaRules rules) {
     var spared = comparison.losses();
-    spared.values().removeIf(loss -> mode != AbsenceRule.SPARE || loss == Loss.OVERWRITTEN);
+    spared.values().removeIf(loss -> !rules.spares(loss));
     var source = comparison.source();
     return SequentialFutures.forEach(
             source.stream().filter(this::hasOtherAttributes).toList(),
-            each -> bucket.attempt(key, each.id(), () -> updateAttributes(bucket, each, mode)))
+            each ->
+                bucket.attempt(
+                    key, each.id(), () -> updateAttributes(bucket, each, rules.bindsLocks())))
         .compose(_ ->
-            new KeySynchronizer(bucket, key, source, local, spared.keySet(), mode)
+            new KeySynchronizer(bucket, key, source, local, spared.keySet(), rules)
                 .run()
                 .mapEmpty());
   }
 
-  private Future<?> updateAttributes(
-      BucketContext bucket, SourceVersion version, AbsenceRule mode) {
-    boolean keeps = mode == AbsenceRule.KEEP || mode == AbsenceRule.KEEP_LOCKED;
-    var pass = bucket.pass();
+  private Future<?> updateAttributes(BucketContext bucket, SourceVersion version, boolean keeps) {
+    var context = bucket.context();
     var id = requireNonNull(comparison.copyOf(version)).versionId();
     var wanted = requireNonNull(version.attributes());
-    return pass.request(CatalogContract.HEAD_OBJECT, new HeadObject(bucket.name(), key, id))
+    return context
+        .request(CatalogContract.HEAD_OBJECT, new HeadObject(bucket.name(), key, id))
         .map(head -> {
-          var now = pass.env().clock().instant();
+          var now = context.env().clock().instant();
           var values = withBindingLock(wanted, head.info().attributes(), now, keeps);
           if (keeps && !values.equals(wanted)) {
             var message =
@@ -93,7 +92,7 @@ public final class ReplicatedKey {
           return values;
         })
         .compose(values ->
-            pass.request(
+            context.request(
                 SiteBucketContract.UPDATE_REPLICA_ATTRIBUTES,
                 new UpdateVersionAttributes(
                     bucket.name(), key, id, COPIED_ATTRIBUTES, values, true)));
@@ -103,7 +102,7 @@ public final class ReplicatedKey {
   /// extension that never reached the other site, which must not hold back the tags and the ACL.
   ///
   /// @param keeps whether the primary may have missed changes, so that every lock binds
-  public static Map<String, String> withBindingLock(
+  static Map<String, String> withBindingLock(
       Map<String, String> wanted, Map<String, String> present, Instant now, boolean keeps) {
     var lock = ObjectRetention.fromAttributes(present);
     var next = ObjectRetention.fromAttributes(wanted);

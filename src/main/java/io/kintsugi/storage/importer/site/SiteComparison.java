@@ -1,5 +1,7 @@
 package io.kintsugi.storage.importer.site;
 
+import static io.kintsugi.storage.importer.copy.DeletionRound.removalsOf;
+
 import io.kintsugi.contract.importer.ImportContract.ImportIssue;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.ImportContract.LossSurvey;
@@ -11,8 +13,9 @@ import io.kintsugi.contract.importer.SiteBacklogContract.BacklogOutcome;
 import io.kintsugi.contract.importer.SiteBucketContract.SiteBucket;
 import io.kintsugi.contract.importer.SiteFeedContract.FeedCursor;
 import io.kintsugi.core.JsonCodec;
-import io.kintsugi.storage.importer.copy.DeletionPolicy;
-import io.kintsugi.storage.importer.copy.DeletionPolicy.Hold;
+import io.kintsugi.storage.importer.copy.DeletionHold;
+import io.kintsugi.storage.importer.copy.DeletionRound;
+import io.kintsugi.storage.importer.copy.DeletionRound.Phase;
 import io.kintsugi.storage.importer.copy.KeyComparison.Loss;
 import io.kintsugi.storage.importer.site.ReplicaContext.ComparedKeys;
 import io.vertx.core.Future;
@@ -29,21 +32,34 @@ import org.jspecify.annotations.Nullable;
 /// Compares buckets on the two sites, a page at a time. It only adds the keys that differ to the
 /// backlog, so it cannot race with the feed.
 ///
-/// Under [AbsenceRule#SPARE], a first walk counts the versions that the primary lacks. If
-/// [DeletionPolicy] or the operator lets them go, a second walk adds their keys for deletion.
+/// Under [AbsenceRule#SPARE], the versions that the primary lacks go through a [DeletionRound]. A
+/// comparison cannot tell a deletion from a loss, so its second walk has them kept, unless the
+/// operator has confirmed their deletion.
 final class SiteComparison {
-  /// The state of the comparison of one bucket.
+  /// The state of the comparison of one bucket. The last three members are its [DeletionRound].
   ///
   /// @param intactThrough the first walk has found no loss up to this key
-  /// @param allowance how many versions the second walk may still delete; 0 during the first
+  /// @param phase null if 1.0.0-rc.3 has stored it
   record Scan(
-      String after, String intactThrough, LossSurvey survey, @Nullable Hold hold, long allowance) {
-    static Scan from(String key, @Nullable Hold hold, long allowance) {
-      return new Scan(key, key, LossSurvey.EMPTY, hold, allowance);
+      String after,
+      String intactThrough,
+      LossSurvey survey,
+      @Nullable Phase phase,
+      @Nullable DeletionHold hold,
+      long allowance) {
+    static Scan from(String key, DeletionRound round) {
+      return new Scan(key, key, LossSurvey.EMPTY, round.phase(), round.hold(), round.allowance());
+    }
+
+    DeletionRound round() {
+      var implied = allowance > 0 ? Phase.FOLLOWING : Phase.SURVEYING;
+      return new DeletionRound(phase == null ? implied : phase, hold, allowance);
     }
 
     static Scan of(BacklogItem item) {
-      return item.scan() == null ? from("", null, 0) : JsonCodec.decode(item.scan(), Scan.class);
+      return item.scan() == null
+          ? from("", DeletionRound.start(null))
+          : JsonCodec.decode(item.scan(), Scan.class);
     }
 
     BacklogItem storeIn(BacklogItem item) {
@@ -76,12 +92,12 @@ final class SiteComparison {
             addDifferences(item, page)
                 .compose(losses -> {
                   var after = page.more() ? page.keys().lastEntry().getKey() : "";
-                  if (scan.allowance() > 0) {
-                    return delete(entry, scan, after, losses);
+                  if (scan.round().phase().isSecondWalk()) {
+                    return remove(entry, scan, after, losses);
                   }
                   var survey = losses.values().stream().reduce(scan.survey(), LossSurvey::plus);
-                  var intact = count(survey) == 0 ? after : scan.intactThrough();
-                  var next = new Scan(after, intact, survey, scan.hold(), 0);
+                  var intact = removalsOf(survey) == 0 ? after : scan.intactThrough();
+                  var next = new Scan(after, intact, survey, Phase.SURVEYING, scan.hold(), 0);
                   return Future.succeededFuture(
                       page.more() ? proceed(entry, next) : settle(entry, next));
                 }));
@@ -114,42 +130,46 @@ final class SiteComparison {
   }
 
   /// If more is missing than was allowed, the rest is counted again.
-  private Future<BacklogOutcome> delete(
+  private Future<BacklogOutcome> remove(
       BacklogEntry entry, Scan scan, String after, Map<String, LossSurvey> losses) {
-    losses.values().removeIf(survey -> count(survey) == 0);
-    long left = scan.allowance() - losses.values().stream().mapToLong(SiteComparison::count).sum();
-    if (left < 0) {
-      return Future.succeededFuture(proceed(entry, Scan.from(scan.after(), null, 0)));
+    var round = scan.round();
+    losses.values().removeIf(survey -> removalsOf(survey) == 0);
+    long removals = losses.values().stream().mapToLong(DeletionRound::removalsOf).sum();
+    if (!round.allows(removals)) {
+      return Future.succeededFuture(
+          proceed(entry, Scan.from(scan.after(), DeletionRound.start(null))));
     }
-    var next = Scan.from(after, null, left);
+
+    var absence = round.phase() == Phase.CONFIRMED ? AbsenceRule.DELETE : AbsenceRule.KEEP;
+    var next = Scan.from(after, round.afterRemoving(removals));
     return replica
-        .add(
-            losses.keySet().stream()
-                .map(key -> found(entry.item(), key, AbsenceRule.DELETE))
-                .toList())
+        .add(losses.keySet().stream().map(key -> found(entry.item(), key, absence)).toList())
         .map(after.isEmpty() ? new BacklogOutcome(entry, null) : proceed(entry, next));
   }
 
-  private BacklogOutcome settle(BacklogEntry entry, Scan scan) {
-    var survey = scan.survey();
-    if (count(survey) == 0) {
+  private static BacklogOutcome settle(BacklogEntry entry, Scan scan) {
+    var round = scan.round().settle(scan.survey(), DeletionRound.Circumstances.NONE);
+    if (round.phase().isSecondWalk()) {
+      return proceed(entry, Scan.from(scan.intactThrough(), round));
+    }
+    var hold = round.hold();
+    if (hold == null) {
       return new BacklogOutcome(entry, null);
     }
-    var policy = new DeletionPolicy("", scan.hold(), null);
-    var reason = policy.reasonToHold(survey, replica.term.clock().instant());
-    if (reason == null || Boolean.TRUE.equals(policy.decisionOn("", survey))) {
-      return proceed(entry, Scan.from(scan.intactThrough(), null, count(survey)));
-    }
+
     var bucket = entry.item().bucket();
     var message =
-        "%s The deletion of %s versions is held. Restore them on the primary, or run `kintsugi replication resume` with `--confirm-deletions %s:%s` or `--keep-copies %s`."
-            .formatted(reason.describe(), survey.lost(), bucket, survey.lost(), bucket);
+        "%s The deletion of %s versions is held. %s"
+            .formatted(
+                hold.reason().describe(),
+                hold.versions(),
+                hold.advice("kintsugi replication resume", bucket));
     var issue = new ImportIssue(ImportIssueCode.CONFLICT, bucket, null, null, message);
-    var held = Scan.from(scan.intactThrough(), new Hold(reason, survey.lost(), null, "", null), 0);
+    var next = Scan.from(scan.intactThrough(), DeletionRound.start(hold));
     // Counting again ends the hold after a restore. It takes about two pages a minute.
     return new BacklogOutcome(
-        new BacklogEntry(entry.id(), entry.revision(), held.storeIn(entry.item()), 0, issue),
-        scan.hold() == null ? 2_000 : 30 * Math.max(1_000, survey.copies()));
+        new BacklogEntry(entry.id(), entry.revision(), next.storeIn(entry.item()), 0, issue),
+        scan.hold() == null ? 2_000 : 30 * Math.max(1_000, scan.survey().copies()));
   }
 
   private static BacklogOutcome proceed(BacklogEntry entry, Scan next) {
@@ -179,7 +199,7 @@ final class SiteComparison {
         .compose(page ->
             addDifferences(whole, page)
                 .compose(losses -> {
-                  losses.values().removeIf(survey -> count(survey) == 0);
+                  losses.values().removeIf(survey -> removalsOf(survey) == 0);
                   if (at.suspect() == null && !losses.isEmpty()) {
                     return Future.succeededFuture(
                         new Patrol(bucket, after, Collections.min(losses.keySet())));
@@ -208,9 +228,5 @@ final class SiteComparison {
 
   private static BacklogItem found(BacklogItem scope, String key, AbsenceRule absence) {
     return new BacklogItem(BacklogLane.FOUND, scope.bucket(), key, scope.since(), absence, null);
-  }
-
-  private static long count(LossSurvey survey) {
-    return survey.lost() + survey.markers();
   }
 }

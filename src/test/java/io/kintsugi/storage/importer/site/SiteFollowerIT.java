@@ -281,13 +281,13 @@ class SiteFollowerIT {
     lose("abcdefg", CursorState.VALID);
     assertCaughtUp("hijkl", 0);
     lose("h", CursorState.TOO_OLD);
-    assertCaughtUp("ijkl", 0);
+    assertCaughtUp("ijkl", 1);
     lose("l", CursorState.DIVERGED);
-    assertCaughtUp("ijk", 1);
+    assertCaughtUp("ijk", 2);
 
     change(() -> primary.remove("i"));
     catalog.sql("DELETE FROM site_position");
-    assertCaughtUp("jk", 2);
+    assertCaughtUp("jk", 3);
   }
 
   @Test
@@ -299,6 +299,7 @@ class SiteFollowerIT {
     assertKeys("abcdefghijkl");
     onLoop(() -> follower.decide(new HoldDecision(BUCKET, true, 6)).map(true));
     assertCaughtUp("abcdhl", 0);
+    assertThat(catalog.sql("SELECT count(*) FROM retained_version WHERE undoable")).isEqualTo(6);
 
     lose("abc", CursorState.TOO_OLD);
     awaitStatus(status -> !status.heldBuckets().isEmpty());

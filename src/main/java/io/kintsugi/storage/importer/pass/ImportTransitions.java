@@ -1,4 +1,4 @@
-package io.kintsugi.storage.importer.copy;
+package io.kintsugi.storage.importer.pass;
 
 import io.kintsugi.contract.importer.CatalogImportContract.HiddenKeys;
 import io.kintsugi.contract.importer.CatalogImportContract.ImportRow;
@@ -15,13 +15,13 @@ import org.jspecify.annotations.Nullable;
 
 /// Decides how the row of an import changes.
 @Pure
-public final class ImportTransitions {
+final class ImportTransitions {
   private static final List<ImportStep> FORCED = List.of(ImportStep.COPY, ImportStep.FINISH);
 
   private ImportTransitions() {}
 
   /// Throws CONFLICT if the state does not allow the action. [ImportAction#REMOVE] changes nothing.
-  public static ImportRow apply(ImportRow row, ImportAction action) {
+  static ImportRow apply(ImportRow row, ImportAction action) {
     var state = row.state();
     boolean allowed =
         switch (action) {
@@ -74,17 +74,17 @@ public final class ImportTransitions {
     return with(row, ImportState.RUNNING, queued, row.pass(), null);
   }
 
-  public static ImportRow finishWithoutSource(ImportRow row) {
+  static ImportRow finishWithoutSource(ImportRow row) {
     var reason = "The source was unreachable, so what was written after the last pass is missing.";
     return with(row, ImportState.FINISHED, List.of(), row.pass(), reason);
   }
 
-  public static boolean isForced(ImportRow row) {
+  static boolean isForced(ImportRow row) {
     return row.steps().equals(FORCED);
   }
 
   /// @param obstacle keeps a forced finish from ending the import
-  public static ImportRow afterPass(ImportRow row, PassReport report, @Nullable String obstacle) {
+  static ImportRow afterPass(ImportRow row, PassReport report, @Nullable String obstacle) {
     if (isForced(row) && obstacle != null) {
       return with(row, ImportState.IDLE, List.of(), row.pass(), obstacle);
     }
@@ -117,7 +117,7 @@ public final class ImportTransitions {
         : with(row, ImportState.RUNNING, rest, row.pass() + 1, null);
   }
 
-  public static ImportRow fail(ImportRow row, String error) {
+  static ImportRow fail(ImportRow row, String error) {
     return with(row, ImportState.FAILED, row.steps(), row.pass(), error);
   }
 
@@ -138,7 +138,7 @@ public final class ImportTransitions {
         row.progress());
   }
 
-  public static ImportRow withSettings(
+  static ImportRow withSettings(
       ImportRow row,
       ImportPace pace,
       @Nullable String credentials,
@@ -158,7 +158,7 @@ public final class ImportTransitions {
         progress);
   }
 
-  public static ImportRow withProgress(ImportRow row, String progress) {
+  static ImportRow withProgress(ImportRow row, String progress) {
     return withSettings(row, row.pace(), row.credentials(), row.hiddenKeys(), progress);
   }
 }

@@ -1,4 +1,4 @@
-package io.kintsugi.storage.importer.copy;
+package io.kintsugi.storage.importer.pass;
 
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
@@ -16,6 +16,10 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.StreamTransport;
+import io.kintsugi.storage.importer.copy.BucketContext;
+import io.kintsugi.storage.importer.copy.EtagCalculator;
+import io.kintsugi.storage.importer.copy.KeyComparison;
+import io.kintsugi.storage.importer.copy.VersionTransfer;
 import io.kintsugi.storage.importer.source.ImportFailures;
 import io.kintsugi.storage.importer.source.SourceMetadata;
 import io.kintsugi.storage.importer.source.SourceVersion;
@@ -35,10 +39,14 @@ final class KeyVerifier {
   private final KeyComparison comparison;
 
   KeyVerifier(
-      BucketContext bucket, String key, List<SourceVersion> source, List<LocalVersion> local) {
+      PassContext pass,
+      BucketContext bucket,
+      String key,
+      List<SourceVersion> source,
+      List<LocalVersion> local) {
     this.bucket = bucket;
     this.key = key;
-    pass = bucket.pass();
+    this.pass = pass;
     comparison = KeyComparison.of(source, local, pass.sourceId());
   }
 

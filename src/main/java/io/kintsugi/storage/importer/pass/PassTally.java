@@ -1,4 +1,4 @@
-package io.kintsugi.storage.importer.copy;
+package io.kintsugi.storage.importer.pass;
 
 import static java.util.Objects.requireNonNullElse;
 
@@ -29,7 +29,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Counts the work and the issues of a pass, and remembers how far it can be resumed from.
-public final class PassTally {
+final class PassTally {
   private static final Logger LOG = LoggerFactory.getLogger(PassTally.class);
 
   /// Further issues are only counted and logged.
@@ -120,7 +120,7 @@ public final class PassTally {
   }
 
   /// Returns the survey of the current bucket.
-  public LossSurvey survey() {
+  LossSurvey survey() {
     return survey;
   }
 
@@ -128,11 +128,11 @@ public final class PassTally {
     survey = survey.plus(ofKey);
   }
 
-  public void clearHold(String bucket) {
+  void clearHold(String bucket) {
     heldBuckets.remove(bucket);
   }
 
-  public void recordHold(String bucket, long versions) {
+  void recordHold(String bucket, long versions) {
     if (heldBuckets.put(bucket, versions) == null) {
       LOG.warn("Import holds deletions import={} bucket={}", importId, bucket);
     }
@@ -143,7 +143,7 @@ public final class PassTally {
   }
 
   /// Returns why a forced finish must not end with this pass, or null if it may.
-  public @Nullable String findObstacleToFinish() {
+  @Nullable String findObstacleToFinish() {
     if (holdsWrites) {
       return "Newer writes would replace held versions. Decide on those, then finish again.";
     }
@@ -166,12 +166,12 @@ public final class PassTally {
             .anyMatch(issue -> !known.contains(issue.bucket() + "/" + issue.key()));
   }
 
-  public void setTotals(SourceTotals counted) {
+  void setTotals(SourceTotals counted) {
     totals = counted;
   }
 
   /// Makes the tally add up the space that its copies take in this layout.
-  public void estimateSpace(ErasureLayout layout, @Nullable Long freeBytes) {
+  void estimateSpace(ErasureLayout layout, @Nullable Long freeBytes) {
     space = new SpaceEstimate(layout, freeBytes, space == null ? List.of() : space.buckets());
   }
 
@@ -181,7 +181,7 @@ public final class PassTally {
   }
 
   /// Returns null until the source's total is known. That may be from an earlier pass.
-  public @Nullable PassProgress progress(long nanos) {
+  @Nullable PassProgress progress(long nanos) {
     if (totals == null) {
       return null;
     }
@@ -200,7 +200,7 @@ public final class PassTally {
     return (double) versionCount * BYTES_PER_VERSION + sizeBytes;
   }
 
-  public void setBucketsTotal(int total) {
+  void setBucketsTotal(int total) {
     bucketsTotal = total;
   }
 
@@ -237,7 +237,7 @@ public final class PassTally {
     deleted++;
   }
 
-  public void report(
+  void report(
       ImportIssueCode code,
       String bucket,
       @Nullable String key,
@@ -280,13 +280,13 @@ public final class PassTally {
   }
 
   /// Records that everything up to this key, or before this bucket, is done.
-  public void advance(int bucketsDone, @Nullable String bucket, @Nullable String afterKey) {
+  void advance(int bucketsDone, @Nullable String bucket, @Nullable String afterKey) {
     survey = afterKey == null ? LossSurvey.EMPTY : survey;
     checkpointSurvey = survey;
     checkpoint = toReport(null, bucketsDone, bucket, afterKey, counts(), issues);
   }
 
-  public PassReport end(Instant now) {
+  PassReport end(Instant now) {
     totals = new SourceTotals(versions, bytes);
     if (checkpoint.kind() == ImportStep.COPY) {
       // What has "changed" in two passes in a row is not being caught up.
@@ -300,16 +300,16 @@ public final class PassTally {
     return toReport(now, bucketsTotal, null, null, counts(), issues);
   }
 
-  public boolean hasAdvanced() {
+  boolean hasAdvanced() {
     return !checkpoint().counts().equals(startCounts);
   }
 
-  public PassReport live() {
+  PassReport live() {
     return atCheckpoint(counts(), issues);
   }
 
   /// Keys after the checkpoint will be examined again, but the changes to them are not repeated.
-  public PassReport checkpoint() {
+  PassReport checkpoint() {
     if (checkpoint.kind() != ImportStep.COPY) {
       return checkpoint;
     }

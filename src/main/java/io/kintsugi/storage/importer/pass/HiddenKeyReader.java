@@ -1,10 +1,11 @@
-package io.kintsugi.storage.importer.copy;
+package io.kintsugi.storage.importer.pass;
 
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.storage.importer.copy.BucketContext;
 import io.kintsugi.storage.importer.source.HistoryAssembler;
 import io.kintsugi.storage.importer.source.SourceVersion;
 import io.vertx.core.Future;

@@ -1,4 +1,4 @@
-package io.kintsugi.storage.importer.copy;
+package io.kintsugi.storage.importer.pass;
 
 import io.kintsugi.common.key.Utf8Order;
 import io.kintsugi.common.throttle.TaskLimiter;
@@ -10,6 +10,9 @@ import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.storage.importer.copy.BucketContext;
+import io.kintsugi.storage.importer.copy.DeletionRound.Phase;
+import io.kintsugi.storage.importer.copy.KeySynchronizer;
 import io.kintsugi.storage.importer.source.HistoryAssembler;
 import io.kintsugi.storage.importer.source.ImportFailures;
 import io.kintsugi.storage.importer.source.SourceDocuments;
@@ -28,13 +31,14 @@ import org.jspecify.annotations.Nullable;
 
 /// Visits every key of a bucket that exists at the source or here, one page of the listing at a
 /// time.
-public final class BucketWalker {
+final class BucketWalker {
   private static final int CONCURRENT_KEYS = 32;
   private static final int PAGE_KEYS = 1_000;
   private static final int MAX_PLANS = 3;
 
   private final BucketContext bucket;
   private final PassContext pass;
+  private final BucketCatchUp catchUp;
   private final int bucketsDone;
   private final String startKey;
   private final HistoryAssembler assembler;
@@ -50,12 +54,19 @@ public final class BucketWalker {
 
   /// @param startKey the key to continue after, or empty
   /// @param hidesKeys whether the source is MinIO, whose listing leaves out some keys
-  public BucketWalker(BucketContext bucket, int bucketsDone, String startKey, boolean hidesKeys) {
+  BucketWalker(
+      PassContext pass,
+      BucketContext bucket,
+      BucketCatchUp catchUp,
+      int bucketsDone,
+      String startKey,
+      boolean hidesKeys) {
     this.hidesKeys = hidesKeys;
     this.bucket = bucket;
     this.bucketsDone = bucketsDone;
     this.startKey = startKey;
-    pass = bucket.pass();
+    this.pass = pass;
+    this.catchUp = catchUp;
     assembler = new HistoryAssembler(startKey);
     cursor = startKey;
     var prefix = bucket.name() + "/";
@@ -69,14 +80,14 @@ public final class BucketWalker {
     return pass.retry(() -> bucket.source().listPage(startKey, next));
   }
 
-  public Future<Void> run() {
+  Future<Void> run() {
     nextPage = list(null);
     return SequentialFutures.repeat(() -> nextPage.compose(this::visitPage))
         .compose(_ -> visitKeys(List.copyOf(named), Map.of()));
   }
 
   private Future<Boolean> visitPage(SourceDocuments.ListingPage page) {
-    bucket.guard().onPageListed();
+    catchUp.onPageListed();
     var histories = new LinkedHashMap<String, List<SourceVersion>>();
     var listed = new HashSet<String>();
     var last = cursor;
@@ -103,7 +114,7 @@ public final class BucketWalker {
         .compose(_ -> visitKeys(List.copyOf(histories.keySet()), histories))
         .compose(_ -> {
           cursor = through;
-          return more && bucket.guard().isSurveying()
+          return more && catchUp.phase() == Phase.SURVEYING
               ? pass.advance(bucketsDone, bucket.name(), cursor).map(true)
               : Future.succeededFuture(more);
         });
@@ -179,7 +190,7 @@ public final class BucketWalker {
     named.remove(key);
     return visitKey(key, source, local, 1)
         .onSuccess(_ -> {
-          if (bucket.guard().isSurveying()) {
+          if (catchUp.phase() == Phase.SURVEYING) {
             source.forEach(pass.tally()::countExamined);
           }
         });
@@ -215,9 +226,10 @@ public final class BucketWalker {
     pass.recordProgress();
     Future<?> visited =
         switch (pass.kind()) {
-          case COPY -> bucket.guard().synchronize(bucket, key, source, local, plan == 1);
-          case DRY_RUN -> new KeySynchronizer(bucket, key, source, local, Set.of(), null).run();
-          default -> new KeyVerifier(bucket, key, source, local).run();
+          case COPY -> catchUp.synchronize(bucket, key, source, local, plan == 1);
+          case DRY_RUN ->
+              new KeySynchronizer(bucket, key, source, local, Set.of(), new ImportRules()).run();
+          default -> new KeyVerifier(pass, bucket, key, source, local).run();
         };
     return visited
         .<Void>mapEmpty()

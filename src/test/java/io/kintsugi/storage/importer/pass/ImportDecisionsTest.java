@@ -1,0 +1,93 @@
+package io.kintsugi.storage.importer.pass;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kintsugi.contract.importer.ImportContract.LossSurvey;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.storage.importer.TestVersions;
+import io.kintsugi.storage.importer.copy.DeletionHold;
+import io.kintsugi.storage.importer.copy.Removal;
+import java.time.Instant;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/// Tests the decisions of an import that need no source or catalog.
+class ImportDecisionsTest {
+  @Test
+  void claimOfAnEarlierReleaseSuspectsABucketThatIsYoungerThanItsCopy() {
+    var policy = DeletionPolicy.of(Map.of("versioning", ""));
+    var copied = Instant.parse("2026-06-01T00:00:00Z");
+    assertThat(policy.isRecreated("2026-05-01T00:00:00Z", copied)).isFalse();
+    assertThat(policy.isRecreated("2026-07-01T00:00:00Z", copied)).isTrue();
+    assertThat(policy.isRecreated("", copied)).isFalse();
+    assertThat(policy.afterVanishing().isRecreated("", copied)).isTrue();
+  }
+
+  private static PolicyTranslator.Translation translate(
+      String effect, String principal, String more) {
+    return PolicyTranslator.translate(
+        "data",
+        "{'Version':'2012-10-17','Statement':[{'Effect':'%s','Principal':%s,'Action':'s3:GetObject','Resource':'arn:aws:s3:::data/*'%s}]}"
+            .formatted(effect, principal, more)
+            .replace('\'', '"'),
+        false);
+  }
+
+  @Test
+  void policyNeverAllowsMoreThanAtTheSource() {
+    var unknown = ",'Condition':{'StringEquals':{'aws:SourceVpc':'vpc-1'}}";
+    assertThat(translate("Allow", "{'AWS':['*']}", "").omissions()).isEmpty();
+    assertThat(translate("Allow", "'*'", unknown).policy()).isNull();
+    assertThat(translate("Allow", "{'AWS':'arn:aws:iam::123:user/admin'}", "").policy()).isNull();
+    assertThat(translate("Deny", "'*'", unknown).policy())
+        .contains("Deny", "s3:GetObject")
+        .doesNotContain("Condition");
+    assertThat(translate("Deny", "'*'", ",'Unknown':1").policy()).contains("Deny", "s3:*");
+    assertThatThrownBy(() -> PolicyTranslator.translate("data", "{", false))
+        .hasMessageContaining("malformed");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "plain,    RETAIN,   RETAIN",
+    "locked,   RETAIN,   CONFLICT",
+    "retagged, CONFLICT, CONFLICT",
+    "foreign,  CONFLICT, CONFLICT"
+  })
+  void importRetainsAllThatItRemoves(String copy, Removal obsolete, Removal misplaced) {
+    var rules = new ImportRules();
+
+    assertThat(rules.onObsolete(TestVersions.copyThatIs(copy))).isEqualTo(obsolete);
+    assertThat(rules.onMisplaced(TestVersions.copyThatIs(copy))).isEqualTo(misplaced);
+  }
+
+  @Test
+  void deletionsAddUpForADay() {
+    var recent = new DeletionPolicy.RecentDeletions(Instant.EPOCH, 1_000, 195);
+    var policy = new DeletionPolicy("", null, recent);
+
+    assertThat(policy.recentWith(LossSurvey.EMPTY, Instant.ofEpochSecond(80_000)))
+        .isEqualTo(recent);
+    assertThat(policy.recentWith(LossSurvey.EMPTY, Instant.ofEpochSecond(90_000)).deleted())
+        .isZero();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"null, OPEN", "true, DELETE", "false, KEEP"})
+  void holdOfAnEarlierReleaseKeepsItsDecision(String deletes, DeletionHold.Decision decision) {
+    var json =
+        "{'identity':'a','hold':{'reason':'large','versions':7,'range':null,'identity':'a','deletes':%s},'recent':null}"
+            .formatted(deletes)
+            .replace('\'', '"');
+
+    var policy = DeletionPolicy.of(Map.of(DeletionPolicy.CLAIM_ENTRY, json));
+
+    assertThat(policy.hold())
+        .isEqualTo(new DeletionHold(DeletionHold.Reason.LARGE, 7, null, "a", decision));
+    assertThat(JsonCodec.decode(JsonCodec.encodeToString(policy), DeletionPolicy.class))
+        .isEqualTo(policy);
+  }
+}
