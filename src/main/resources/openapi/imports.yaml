@@ -95,6 +95,7 @@ paths:
       operationId: controlImport
       summary: Pause, resume, cancel, catch up, verify or finish an import
       tags: [imports]
+      x-risks: [hidden-objects]
       x-permission: admin
       requestBody:
         required: true
@@ -161,6 +162,27 @@ components:
             BUCKET/KEY of objects that MinIO serves but does not list. The next pass copies them, and
             later ones follow them even if this list is replaced.
           items: {type: string, maxLength: 1100, pattern: "^[^/\\x00]+/[^\\x00]+$"}
+        hidden_search:
+          type: object
+          description: How hidden_keys were found. Without it, they are the whole result of a search just now
+          properties:
+            drives:
+              type: array
+              maxItems: 1000
+              description: The directories that were searched
+              items: {type: string, maxLength: 4096, pattern: "^[^\\x00]+$"}
+            age_millis: {type: integer, minimum: 0, maximum: 31536000000, description: How long ago the search began}
+            partial: {type: boolean, description: "More names follow, or some drives were not searched"}
+            versions:
+              type: array
+              maxItems: 2000
+              description: The version ids of some of the names, oldest first
+              items:
+                type: object
+                required: [name, ids]
+                properties:
+                  name: {type: string, maxLength: 1100, pattern: "^[^/\\x00]+/[^\\x00]+$"}
+                  ids: {type: array, maxItems: 5000, items: {type: string, pattern: "^[A-Za-z0-9-]{1,64}$"}}
         access_key: {type: string, minLength: 1, maxLength: 256}
         secret_key: {type: string, minLength: 1, maxLength: 1024, description: Stored encrypted and never returned}
         session_token: {type: string, minLength: 1, maxLength: 8192}
@@ -183,6 +205,7 @@ components:
         users: {type: boolean}
         bytes_per_second: {type: integer}
         interval: {type: string}
+        searched_drives: {type: array, items: {type: string}, description: Where hidden objects were last looked for}
         state: {type: string, enum: [running, paused, idle, failed, finished, cancelled]}
         steps:
           type: array

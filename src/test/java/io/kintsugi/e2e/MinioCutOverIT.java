@@ -10,6 +10,7 @@ import static org.awaitility.Awaitility.await;
 import io.vertx.core.Vertx;
 import io.vertx.core.net.NetServer;
 import java.net.URI;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -136,15 +137,18 @@ class MinioCutOverIT {
 
         // A bucket that nobody writes to moves first, and its space is freed.
         succeed(node, "import start --users --bucket archive " + minio.url());
-        assertThat(succeed(node, "import finish import-2"))
+        assertThat(RunningMinio.cli(node, "import finish import-2").err())
+            .contains("were not looked for", "--accept-risk hidden-objects");
+        assertThat(succeed(node, "import finish import-2 --accept-risk hidden-objects"))
             .contains("were not looked for", "The bucket exceeds it");
         minio.run("mc rb --force s/archive");
+        assertFinishNeedsHiddenVersions(minio, node);
 
         succeed(node, "import start --follow --detach " + minio.url());
         var following =
-            new FutureTask<>(() -> RunningMinio.cli(node, "import sync --follow import-3"));
+            new FutureTask<>(() -> RunningMinio.cli(node, "import sync --follow import-4"));
         Thread.ofPlatform().daemon().start(following);
-        succeed(node, "import hidden import-3 --drive " + minio.drive());
+        succeed(node, "import hidden import-4 --drive " + minio.drive());
         minio.restart();
         minio.run(
             "mc tag set s/uploads/tagged a=b; echo x | mc pipe s/uploads/later; mc rm s/uploads/a/b; mc admin user svcacct remove s leaked");
@@ -155,7 +159,7 @@ class MinioCutOverIT {
         }
 
         published.close().await();
-        var report = succeed(node, "import finish --quick import-3");
+        var report = succeed(node, "import finish --quick import-4");
         assertThat(report)
             .contains(
                 "finished",
@@ -175,6 +179,42 @@ class MinioCutOverIT {
         assertMoved(node);
       }
     }
+  }
+
+  /// Finishes only once every version of a hidden object is here, also of one that was written
+  /// after the search.
+  private void assertFinishNeedsHiddenVersions(RunningMinio minio, RunningNode node)
+      throws Exception {
+    minio.run("mc mb --with-versioning s/reports");
+    try (var old = connect(minio.url(), ROOT);
+        var here = connect(node.s3Url(), ROOT)) {
+      old.put("reports", "report/1", "draft".getBytes(UTF_8));
+      old.client().deleteObject(r -> r.bucket("reports").key("report/1"));
+      old.put("reports", "report/1", "final".getBytes(UTF_8));
+      old.put("reports", "report", new byte[1]);
+      succeed(node, "import start --bucket reports " + minio.url());
+      var names = Files.writeString(work.resolve("names"), "");
+      succeed(node, "import hidden import-3 --names " + names);
+      old.put("reports", "late", new byte[1]);
+      var outdated = RunningMinio.cli(node, "import finish import-3");
+      assertThat(outdated.code()).isOne();
+      assertThat(outdated.out()).contains("has been written to since");
+
+      succeed(
+          node, "import hidden import-3 --names " + Files.writeString(names, "reports/report/1"));
+      assertThat(RunningMinio.cli(node, "import finish import-3").err()).contains("older versions");
+
+      succeed(node, "import hidden import-3 --drive " + minio.drive());
+      old.put("reports", "report/2", new byte[2]);
+      succeed(node, "import finish import-3");
+      var copies = here.client().listObjectVersions(r -> r.bucket("reports").prefix("report/"));
+      assertThat(copies.versions())
+          .extracting(version -> version.key() + " " + version.size())
+          .containsExactly("report/1 5", "report/1 5", "report/2 2");
+      assertThat(copies.deleteMarkers()).hasSize(1);
+      assertThat(here.get("reports", "report/1")).asString(UTF_8).isEqualTo("final");
+    }
+    minio.run("mc rb --force s/reports");
   }
 
   private void assertMoved(RunningNode node) throws Exception {

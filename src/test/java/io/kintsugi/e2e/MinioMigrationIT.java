@@ -161,7 +161,8 @@ class MinioMigrationIT {
       old.client().deleteObject(r -> r.bucket("photos").key("cat ü+1.jpg").versionId("null"));
       old.put("site", "index.html", "welcome".getBytes(UTF_8));
       assertThat(cli(node, "import sync import-2")).contains("copied 2", "deleted 1");
-      assertThat(cli(node, "import finish import-2")).contains("finished", "tags or locks of 3");
+      assertThat(cli(node, "import finish import-2 --accept-risk hidden-objects"))
+          .contains("finished", "tags or locks of 3");
       mc("admin cluster iam export old");
       cli(node, "import iam " + work.resolve("s-iam-info.zip"));
       for (var bucket : BUCKETS) {

@@ -5,6 +5,7 @@ import io.kintsugi.contract.importer.ImportContract.ImportSource;
 import io.kintsugi.contract.importer.ImportContract.ImportState;
 import io.kintsugi.contract.importer.ImportContract.ImportStep;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
@@ -64,14 +65,38 @@ public final class CatalogImportContract {
     public ImportRow {
       steps = List.copyOf(steps);
     }
+
+    public HiddenKeys lastSearch() {
+      return Objects.requireNonNullElse(hiddenKeys, HiddenKeys.NOT_SEARCHED);
+    }
   }
 
-  /// The result of the last search for objects that MinIO does not list.
+  /// The result of the last search for objects that MinIO does not list. It is stored as JSON, and
+  /// 1.0.0-rc.3 has stored only the first two members.
   ///
+  /// @param searched when the search began; null unless it was complete
   /// @param names `BUCKET/KEY` of each
-  public record HiddenKeys(Instant searched, List<String> names) {
+  /// @param versionIds by name, oldest first, where they are known
+  /// @param drives the directories that were searched, on the operator's machine
+  /// @param accepted what the last request to finish has accepted
+  public record HiddenKeys(
+      @Nullable Instant searched,
+      List<String> names,
+      Map<String, List<String>> versionIds,
+      List<String> drives,
+      AcceptedRisks accepted) {
+    public static final HiddenKeys NOT_SEARCHED =
+        new HiddenKeys(null, List.of(), Map.of(), List.of(), AcceptedRisks.NONE);
+
     public HiddenKeys {
       names = List.copyOf(names);
+      versionIds = Map.copyOf(Objects.requireNonNullElse(versionIds, Map.of()));
+      drives = List.copyOf(Objects.requireNonNullElse(drives, List.of()));
+      accepted = Objects.requireNonNullElse(accepted, AcceptedRisks.NONE);
+    }
+
+    public HiddenKeys withAccepted(AcceptedRisks risks) {
+      return new HiddenKeys(searched, names, versionIds, drives, risks);
     }
   }
 

@@ -4,6 +4,7 @@ import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.retention.RetentionRule;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
@@ -201,19 +202,38 @@ public final class ImportContract {
   }
 
   /// Null members keep their values.
-  ///
-  /// @param hiddenKeys `BUCKET/KEY` of objects that MinIO serves but does not list
   public record ChangeImport(
       String id,
       @Nullable Long bytesPerSecond,
       @Nullable Long intervalMillis,
       @Nullable SourceCredentials credentials,
-      @Nullable List<String> hiddenKeys) {}
+      @Nullable HiddenSearch hiddenSearch) {}
+
+  /// What a search for the objects that MinIO serves but does not list has found.
+  ///
+  /// @param names `BUCKET/KEY` of each
+  /// @param versionIds by name, oldest first, where they are known
+  /// @param drives the directories that were searched; empty if the names come from elsewhere
+  /// @param ageMillis how long ago the search began
+  /// @param partial whether more names follow, or some drives were not searched
+  public record HiddenSearch(
+      List<String> names,
+      Map<String, List<String>> versionIds,
+      List<String> drives,
+      long ageMillis,
+      boolean partial) {
+    public HiddenSearch {
+      names = List.copyOf(names);
+      versionIds = Map.copyOf(versionIds);
+      drives = List.copyOf(drives);
+    }
+  }
 
   /// Changes the state of an import.
   ///
   /// @param decision only with [ImportAction#SYNC], whose pass carries it out
-  public record ControlImport(String id, ImportAction action, @Nullable HoldDecision decision) {}
+  public record ControlImport(
+      String id, ImportAction action, @Nullable HoldDecision decision, AcceptedRisks accepted) {}
 
   /// Ends the hold on a bucket's deletions.
   ///
@@ -228,6 +248,7 @@ public final class ImportContract {
   /// @param failedAttempts how often in a row the current pass was interrupted without progress
   /// @param pass the current or latest pass
   /// @param progress null unless that pass is running and its total is known
+  /// @param searchedDrives where hidden objects were last looked for
   public record ImportStatus(
       String id,
       ImportSource source,
@@ -238,8 +259,10 @@ public final class ImportContract {
       int failedAttempts,
       Instant created,
       @Nullable PassReport pass,
-      @Nullable PassProgress progress) {
+      @Nullable PassProgress progress,
+      List<String> searchedDrives) {
     public ImportStatus {
+      searchedDrives = List.copyOf(searchedDrives);
       steps = List.copyOf(steps);
     }
   }
@@ -255,6 +278,7 @@ public final class ImportContract {
   /// @param incomplete whether the last copy pass that ended has left something out
   /// @param heldBuckets the number of versions that wait for a [HoldDecision], by bucket
   /// @param survey of `bucket`, up to `afterKey`
+  /// @param listingGaps null unless the source has turned out to be MinIO
   public record PassReport(
       int number,
       ImportStep kind,
@@ -271,11 +295,18 @@ public final class ImportContract {
       @Nullable SpaceEstimate space,
       @Nullable Boolean incomplete,
       @Nullable Map<String, Long> heldBuckets,
-      @Nullable LossSurvey survey) {
+      @Nullable LossSurvey survey,
+      @Nullable ListingGaps listingGaps) {
     public PassReport {
       issues = List.copyOf(issues);
     }
   }
+
+  /// What the passes have learned about a source whose listings leave out objects.
+  ///
+  /// @param lastWrite an object was written at this time or later
+  /// @param lacksHistories whether this pass has met a hidden object whose versions are not known
+  public record ListingGaps(Instant lastWrite, boolean lacksHistories) {}
 
   /// What following the source would destroy in a range of keys. The counts are of versions.
   ///

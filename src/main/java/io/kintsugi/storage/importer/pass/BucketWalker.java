@@ -26,7 +26,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Visits every key of a bucket that exists at the source or here, one page of the listing at a
@@ -70,8 +69,7 @@ final class BucketWalker {
     assembler = new HistoryAssembler(startKey);
     cursor = startKey;
     var prefix = bucket.name() + "/";
-    Stream.ofNullable(pass.row().hiddenKeys())
-        .flatMap(found -> found.names().stream())
+    pass.row().lastSearch().names().stream()
         .filter(name -> name.startsWith(prefix))
         .forEach(name -> named.add(name.substring(prefix.length())));
   }
@@ -176,7 +174,7 @@ final class BucketWalker {
         .attempt(
             key,
             null,
-            () -> new HiddenKeyReader(bucket, key).read(copies).onSuccess(versions::addAll))
+            () -> new HiddenKeyReader(pass, bucket, key).read(copies).onSuccess(versions::addAll))
         .compose(issue -> {
           if (issue.isEmpty() && versions.isEmpty() && local.isEmpty()) {
             bucket.report(ImportIssueCode.HIDDEN, key, null, "The source has no such key.");
@@ -191,7 +189,8 @@ final class BucketWalker {
     return visitKey(key, source, local, 1)
         .onSuccess(_ -> {
           if (catchUp.phase() == Phase.SURVEYING) {
-            source.forEach(pass.tally()::countExamined);
+            var now = pass.env().clock().instant();
+            source.forEach(version -> pass.tally().countExamined(version, now));
           }
         });
   }

@@ -10,15 +10,19 @@ import io.kintsugi.storage.importer.source.HistoryAssembler;
 import io.kintsugi.storage.importer.source.SourceVersion;
 import io.vertx.core.Future;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Consumer;
 
 /// Finds the versions of a key that MinIO leaves out of a bucket's listing, as it does with `a/b`
 /// while `a` is an object or has versions.
 ///
-/// A listing of just that key shows it, unless `a` is its direct parent. Then only its current
-/// version can be found, and those that were copied before.
-record HiddenKeyReader(BucketContext bucket, String key) {
+/// A listing of just that key shows it, unless `a` is its direct parent. Then each version must be
+/// asked for: the current one, those that a search of the drives has named, and those that were
+/// copied before.
+record HiddenKeyReader(PassContext pass, BucketContext bucket, String key) {
   /// Returns the versions, oldest first.
   ///
   /// @param copies the versions here that are from this source, oldest first
@@ -30,7 +34,7 @@ record HiddenKeyReader(BucketContext bucket, String key) {
             listed.isEmpty()
                 ? bucket
                     .source()
-                    .findCurrent(key)
+                    .find(key, null)
                     .compose(current ->
                         current.isEmpty()
                             ? Future.succeededFuture(List.of())
@@ -39,37 +43,31 @@ record HiddenKeyReader(BucketContext bucket, String key) {
   }
 
   private Future<List<SourceVersion>> complete(SourceVersion current, List<LocalVersion> copies) {
+    var known = new LinkedHashMap<String, SourceVersion>();
+    for (var copy : copies) {
+      var id = requireNonNull(copy.importedId());
+      known.put(
+          id, new SourceVersion(key, id, copy.sizeBytes(), copy.etag(), copy.modified(), false));
+    }
+    var olderIds =
+        new LinkedHashSet<>(pass.row().lastSearch().versionIds().getOrDefault(name(), List.of()));
+    olderIds.addAll(known.keySet());
+    olderIds.remove(current.id());
+
     var history = new ArrayList<SourceVersion>();
-    var known =
-        copies.stream()
-            .map(copy ->
-                new SourceVersion(
-                    key,
-                    requireNonNull(copy.importedId()),
-                    copy.sizeBytes(),
-                    copy.etag(),
-                    copy.modified(),
-                    false))
-            .toList();
-    var older = known.stream().filter(version -> !version.id().equals(current.id())).toList();
+    Consumer<SourceVersion> add =
+        found ->
+            history.add(
+                known.get(found.id()) instanceof SourceVersion copied && isSame(copied, found)
+                    ? copied
+                    : found);
     return SequentialFutures.forEach(
-            older,
-            version ->
-                bucket
-                    .source()
-                    .isDeleted(key, version.id())
-                    .onSuccess(deleted -> {
-                      if (!deleted) {
-                        history.add(version);
-                      }
-                    }))
+            List.copyOf(olderIds),
+            id -> bucket.source().find(key, id).onSuccess(found -> found.ifPresent(add)))
         .map(_ -> {
-          history.add(
-              known.stream()
-                  .filter(version -> isSame(version, current))
-                  .findFirst()
-                  .orElse(current));
-          if (bucket.source().isVersioned()) {
+          add.accept(current);
+          if (bucket.source().isVersioned() && !isHistoryKnown()) {
+            pass.tally().recordMissingHistory();
             bucket.report(
                 ImportIssueCode.HIDDEN,
                 key,
@@ -78,6 +76,17 @@ record HiddenKeyReader(BucketContext bucket, String key) {
           }
           return history;
         });
+  }
+
+  private String name() {
+    return bucket.name() + "/" + key;
+  }
+
+  /// A search of the drives hands over its names in batches, and only the last one is remembered.
+  private boolean isHistoryKnown() {
+    var search = pass.row().lastSearch();
+    return search.versionIds().containsKey(name())
+        || (!search.drives().isEmpty() && !search.names().contains(name()));
   }
 
   /// A listing has times in milliseconds, and a delete marker may have been found without one.

@@ -1,5 +1,6 @@
 package io.kintsugi.storage.importer.pass;
 
+import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.capacity.BucketLayout;
@@ -17,6 +18,7 @@ import io.kintsugi.contract.importer.ImportContract.SourceCredentials;
 import io.kintsugi.contract.importer.ImportContract.SourceTotals;
 import io.kintsugi.contract.origin.OriginCapacityContract;
 import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -29,7 +31,6 @@ import io.kintsugi.storage.importer.source.ImportFailures;
 import io.kintsugi.storage.importer.source.SourceBucket;
 import io.kintsugi.storage.importer.source.SourceConnector;
 import io.vertx.core.Future;
-import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.LongSummaryStatistics;
 import java.util.Map;
@@ -77,9 +78,7 @@ final class ImportPass {
                   SequentialFutures.forEach(remaining, i -> visitBucket(names.get(i), i, minio)))
               .compose(_ -> noteVanishedBuckets(Set.copyOf(names)))
               .compose(_ -> {
-                if (minio.isDetected() && !pass.writes()) {
-                  noteHiddenObjects();
-                }
+                reportHiddenObjects(Set.copyOf(names));
                 return minio
                     .reviewUsers(
                         names,
@@ -119,24 +118,36 @@ final class ImportPass {
                 : Future.failedFuture(cause));
   }
 
-  /// No pass can tell whether any have been written since the search.
-  private void noteHiddenObjects() {
-    var found = pass.row().hiddenKeys();
-    var search =
-        found == null
-            ? "were not looked for"
-            : "were last looked for at "
-                + found.searched().truncatedTo(ChronoUnit.SECONDS)
-                + ", so newer ones are missing";
+  /// Fails the verification of a finish if hidden objects may be missing, unless that is accepted.
+  private void reportHiddenObjects(Set<String> buckets) {
+    var search = pass.row().lastSearch();
+    long elsewhere =
+        search.names().stream()
+            .filter(name -> !buckets.contains(name.substring(0, name.indexOf('/'))))
+            .count();
+    if (elsewhere > 0) {
+      var message =
+          "Of the hidden names, %s are in buckets that are not imported.".formatted(elsewhere);
+      pass.tally().report(ImportIssueCode.HIDDEN, "", null, null, message);
+    }
+
+    var gaps = pass.tally().listingGaps();
+    if (gaps == null || (pass.writes() && !ImportTransitions.isForced(pass.row()))) {
+      return;
+    }
+    var gap = HiddenObjectCheck.findGap(search, gaps);
+    boolean fails =
+        gap != null
+            && pass.kind().compares()
+            && pass.isFinishing()
+            && !search.accepted().contains(Risk.HIDDEN_OBJECTS);
+    var message =
+        gap == null
+            ? HiddenObjectCheck.describe(requireNonNull(search.searched()))
+            : gap + HiddenObjectCheck.advice(pass.row().id());
     pass.tally()
         .report(
-            ImportIssueCode.HIDDEN,
-            "",
-            null,
-            null,
-            "Objects that MinIO serves but does not list, such as a/b beside a, "
-                + search
-                + ". Run `kintsugi import hidden` after the last write.");
+            fails ? ImportIssueCode.DIFFERENT : ImportIssueCode.HIDDEN, "", null, null, message);
   }
 
   private SourceBucket open(String name) {
@@ -247,6 +258,9 @@ final class ImportPass {
       int bucketsDone,
       @Nullable String afterKey,
       boolean hidesKeys) {
+    if (hidesKeys) {
+      pass.tally().recordHidingSource();
+    }
     Function<String, BucketWalker> walkAfter =
         key -> new BucketWalker(pass, bucket, catchUp, bucketsDone, key, hidesKeys);
     return walkAfter

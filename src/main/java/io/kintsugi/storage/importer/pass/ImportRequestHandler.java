@@ -16,6 +16,7 @@ import io.kintsugi.contract.importer.CatalogImportContract.SaveBucketClaim;
 import io.kintsugi.contract.importer.ImportContract;
 import io.kintsugi.contract.importer.ImportContract.ChangeImport;
 import io.kintsugi.contract.importer.ImportContract.ControlImport;
+import io.kintsugi.contract.importer.ImportContract.HiddenSearch;
 import io.kintsugi.contract.importer.ImportContract.HoldDecision;
 import io.kintsugi.contract.importer.ImportContract.ImportAction;
 import io.kintsugi.contract.importer.ImportContract.ImportList;
@@ -27,6 +28,8 @@ import io.kintsugi.contract.importer.ImportContract.ImportStep;
 import io.kintsugi.contract.importer.ImportContract.SourceBucketList;
 import io.kintsugi.contract.importer.ImportContract.SourceCredentials;
 import io.kintsugi.contract.importer.ImportContract.StartImport;
+import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.ValidationErrors;
@@ -223,10 +226,8 @@ public final class ImportRequestHandler {
             requireNonNullElse(request.intervalMillis(), row.pace().intervalMillis()));
     requireValid(pace);
     var credentials = request.credentials();
-    var hiddenKeys =
-        request.hiddenKeys() == null
-            ? row.hiddenKeys()
-            : new HiddenKeys(term.clock().instant(), request.hiddenKeys());
+    var search = request.hiddenSearch();
+    var hiddenKeys = search == null ? row.hiddenKeys() : toHiddenKeys(row, search);
     // A pass reads the credentials when it begins.
     var next =
         credentials == null
@@ -241,6 +242,39 @@ public final class ImportRequestHandler {
     return scheduler
         .save(next)
         .onSuccess(_ -> scheduler.setBytesPerSecond(row.id(), pace.bytesPerSecond()));
+  }
+
+  /// The passes of a finish that is under way might not see the names.
+  private HiddenKeys toHiddenKeys(ImportRow row, HiddenSearch search) {
+    if (row.steps().contains(ImportStep.FINISH)) {
+      throw KintsugiException.conflict(
+          "Cannot add hidden objects to %s while it is being finished. Wait for the result, or call the finish off with `kintsugi import sync %s`."
+              .formatted(row.id(), row.id()));
+    }
+    var began = search.partial() ? null : term.clock().instant().minusMillis(search.ageMillis());
+    return new HiddenKeys(
+        began, search.names(), search.versionIds(), search.drives(), AcceptedRisks.NONE);
+  }
+
+  /// Refuses a finish that would leave hidden objects behind, or returns the row with what its
+  /// caller has accepted. The verification checks again, with what the catch-up has seen.
+  private ImportRow admit(ImportRow row, ControlImport request) {
+    if (request.action() != ImportAction.FINISH && request.action() != ImportAction.QUICK_FINISH) {
+      return row;
+    }
+
+    var report = scheduler.statusOf(row).pass();
+    var gaps = report == null ? null : report.listingGaps();
+    var gap =
+        gaps == null
+            ? null
+            : HiddenObjectCheck.findGapBeforeFinish(row.lastSearch(), gaps, term.clock().instant());
+    if (gap != null && ImportTransitions.allows(row, request.action())) {
+      request.accepted().require(Risk.HIDDEN_OBJECTS, gap + HiddenObjectCheck.advice(row.id()));
+    }
+    var search = row.lastSearch().withAccepted(request.accepted());
+    return ImportTransitions.withSettings(
+        row, row.pace(), row.credentials(), search, row.progress());
   }
 
   private Future<ImportStatus> control(ControlImport request) {
@@ -260,7 +294,7 @@ public final class ImportRequestHandler {
                 find(id)
                     .compose(row ->
                         decision == null
-                            ? control(row, action, reachable)
+                            ? control(admit(row, request), action, reachable)
                             : decide(row, decision))))
         .andThen(_ -> scheduler.wake(id))
         .map(scheduler::statusOf);

@@ -320,7 +320,8 @@ public final class ImportScheduler {
         interruption == null || pass != null ? 0 : interruption.attempts(),
         row.created(),
         live == null ? reportOf(row) : live.live(),
-        live == null ? null : live.progress(term.nanos()));
+        live == null ? null : live.progress(term.nanos()),
+        row.lastSearch().drives());
   }
 
   private List<TaskSummary> summarize() {

@@ -20,21 +20,24 @@ final class ImportTransitions {
 
   private ImportTransitions() {}
 
+  static boolean allows(ImportRow row, ImportAction action) {
+    var state = row.state();
+    return switch (action) {
+      case REMOVE -> state.isEnded();
+      case CANCEL -> state != ImportState.FINISHED;
+      case FORCE_FINISH -> state != ImportState.CANCELLED;
+      case PAUSE, RESUME -> !state.isEnded();
+      case SYNC, VERIFY, FINISH, QUICK_FINISH ->
+          !state.isEnded()
+              && state != ImportState.PAUSED
+              && !row.steps().contains(ImportStep.DRY_RUN);
+    };
+  }
+
   /// Throws CONFLICT if the state does not allow the action. [ImportAction#REMOVE] changes nothing.
   static ImportRow apply(ImportRow row, ImportAction action) {
     var state = row.state();
-    boolean allowed =
-        switch (action) {
-          case REMOVE -> state.isEnded();
-          case CANCEL -> state != ImportState.FINISHED;
-          case FORCE_FINISH -> state != ImportState.CANCELLED;
-          case PAUSE, RESUME -> !state.isEnded();
-          case SYNC, VERIFY, FINISH, QUICK_FINISH ->
-              !state.isEnded()
-                  && state != ImportState.PAUSED
-                  && !row.steps().contains(ImportStep.DRY_RUN);
-        };
-    if (!allowed) {
+    if (!allows(row, action)) {
       throw KintsugiException.conflict(
           "Cannot %s %s: it is %s."
               .formatted(

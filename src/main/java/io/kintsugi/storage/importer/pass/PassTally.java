@@ -7,6 +7,7 @@ import io.kintsugi.contract.importer.ImportContract.BucketSpace;
 import io.kintsugi.contract.importer.ImportContract.ImportIssue;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.ImportContract.ImportStep;
+import io.kintsugi.contract.importer.ImportContract.ListingGaps;
 import io.kintsugi.contract.importer.ImportContract.LossSurvey;
 import io.kintsugi.contract.importer.ImportContract.PassCounts;
 import io.kintsugi.contract.importer.ImportContract.PassProgress;
@@ -51,6 +52,10 @@ final class PassTally {
   private final Set<ImportIssue> logged;
 
   private final Map<String, Long> heldBuckets = new TreeMap<>();
+  private final Set<String> hiddenNames;
+  private boolean hidesKeys;
+  private boolean lacksHistories;
+  private Instant lastWrite = Instant.EPOCH;
   private boolean incomplete;
   private LossSurvey survey;
   private LossSurvey checkpointSurvey;
@@ -94,8 +99,18 @@ final class PassTally {
                 null,
                 saved == null ? null : saved.incomplete(),
                 saved == null ? null : saved.heldBuckets(),
-                null);
+                null,
+                saved == null || saved.listingGaps() == null
+                    ? null
+                    : new ListingGaps(saved.listingGaps().lastWrite(), false));
     checkpoint = start;
+    hiddenNames = Set.copyOf(row.lastSearch().names());
+    var gaps = start.listingGaps();
+    if (gaps != null) {
+      hidesKeys = true;
+      lastWrite = gaps.lastWrite();
+      lacksHistories = gaps.lacksHistories();
+    }
     incomplete = Boolean.TRUE.equals(start.incomplete());
     heldBuckets.putAll(requireNonNullElse(start.heldBuckets(), Map.of()));
     survey = requireNonNullElse(start.survey(), LossSurvey.EMPTY);
@@ -204,12 +219,37 @@ final class PassTally {
     bucketsTotal = total;
   }
 
-  void countExamined(SourceVersion version) {
+  void recordHidingSource() {
+    hidesKeys = true;
+  }
+
+  void recordMissingHistory() {
+    lacksHistories = true;
+  }
+
+  @Nullable ListingGaps listingGaps() {
+    return hidesKeys ? new ListingGaps(lastWrite, lacksHistories) : null;
+  }
+
+  private void recordWrite(SourceVersion version, Instant time) {
+    if (!version.isMarker() && time.isAfter(lastWrite)) {
+      lastWrite = time;
+    }
+  }
+
+  /// A time in the future would outdate every search until then.
+  void countExamined(SourceVersion version, Instant now) {
+    recordWrite(version, version.modified().isAfter(now) ? Instant.EPOCH : version.modified());
     versions++;
     bytes += version.sizeBytes();
   }
 
   void countCopied(String bucket, SourceVersion version) {
+    // It is newer than the last complete pass, whatever the source's clock says.
+    if (caughtUp != null && !hiddenNames.contains(bucket + "/" + version.key())) {
+      recordWrite(version, caughtUp);
+    }
+
     long size = version.sizeBytes();
     copied++;
     copiedBytes += size;
@@ -292,6 +332,7 @@ final class PassTally {
       // What has "changed" in two passes in a row is not being caught up.
       incomplete =
           errors > 0
+              || holdsWrites
               || issues.stream()
                   .anyMatch(
                       each -> each.code() == ImportIssueCode.CHANGED && logged.contains(each));
@@ -363,6 +404,7 @@ final class PassTally {
         space,
         incomplete,
         new TreeMap<>(heldBuckets),
-        afterKey == null ? null : checkpointSurvey);
+        afterKey == null ? null : checkpointSurvey,
+        listingGaps());
   }
 }

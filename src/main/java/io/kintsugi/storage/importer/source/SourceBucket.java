@@ -155,16 +155,18 @@ public final class SourceBucket {
         });
   }
 
-  /// Returns the current version or delete marker of a key. Its time is in whole seconds.
-  public Future<Optional<SourceVersion>> findCurrent(String key) {
+  /// Returns a version or delete marker of a key, or with a null id the current one. Its time is in
+  /// whole seconds.
+  public Future<Optional<SourceVersion>> find(String key, @Nullable String versionId) {
+    var request = S3ClientRequest.head(key);
     return client
-        .send(S3ClientRequest.head(key), 0)
+        .send(versionId == null ? request : addressed(request, versionId), 0)
         .map(response -> {
           boolean marker = response.header("x-amz-delete-marker").equals("true");
           if (response.isNotFound() && !marker) {
             return Optional.empty();
           }
-          var id = response.header("x-amz-version-id");
+          var id = versionId == null ? response.header("x-amz-version-id") : versionId;
           var time = response.lastModified();
           return Optional.of(
               new SourceVersion(
@@ -175,7 +177,7 @@ public final class SourceBucket {
                   time.equals(Instant.EPOCH)
                       ? env.clock().instant().truncatedTo(ChronoUnit.SECONDS)
                       : time,
-                  true));
+                  versionId == null));
         });
   }
 

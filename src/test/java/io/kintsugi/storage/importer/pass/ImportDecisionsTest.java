@@ -3,6 +3,8 @@ package io.kintsugi.storage.importer.pass;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.contract.importer.CatalogImportContract.HiddenKeys;
+import io.kintsugi.contract.importer.ImportContract.ListingGaps;
 import io.kintsugi.contract.importer.ImportContract.LossSurvey;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.storage.importer.TestVersions;
@@ -10,6 +12,7 @@ import io.kintsugi.storage.importer.copy.DeletionHold;
 import io.kintsugi.storage.importer.copy.Removal;
 import java.time.Instant;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -62,6 +65,24 @@ class ImportDecisionsTest {
 
     assertThat(rules.onObsolete(TestVersions.copyThatIs(copy))).isEqualTo(obsolete);
     assertThat(rules.onMisplaced(TestVersions.copyThatIs(copy))).isEqualTo(misplaced);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "50, false, 200, ",
+    "101, false, 200, written to since",
+    "50, true, 200, older versions",
+    "50, false, 3701, Newer ones"
+  })
+  void searchThatRc3HasStoredCoversHiddenObjectsUntilTheNextWrite(
+      long lastWrite, boolean lacksHistories, long now, @Nullable String gap) {
+    var search =
+        JsonCodec.decode("{\"searched\":\"1970-01-01T00:01:40Z\",\"names\":[]}", HiddenKeys.class);
+    var gaps = new ListingGaps(Instant.ofEpochSecond(lastWrite), lacksHistories);
+
+    var found = HiddenObjectCheck.findGapBeforeFinish(search, gaps, Instant.ofEpochSecond(now));
+
+    assertThat(String.valueOf(found)).contains(String.valueOf(gap));
   }
 
   @Test

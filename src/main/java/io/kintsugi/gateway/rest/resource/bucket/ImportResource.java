@@ -7,6 +7,7 @@ import io.kintsugi.contract.importer.ImportContract;
 import io.kintsugi.contract.importer.ImportContract.ChangeImport;
 import io.kintsugi.contract.importer.ImportContract.ControlImport;
 import io.kintsugi.contract.importer.ImportContract.GetImport;
+import io.kintsugi.contract.importer.ImportContract.HiddenSearch;
 import io.kintsugi.contract.importer.ImportContract.HoldDecision;
 import io.kintsugi.contract.importer.ImportContract.ImportAction;
 import io.kintsugi.contract.importer.ImportContract.ImportIssue;
@@ -21,6 +22,7 @@ import io.kintsugi.contract.importer.ImportContract.SourceCredentials;
 import io.kintsugi.contract.importer.ImportContract.SpaceEstimate;
 import io.kintsugi.contract.importer.ImportContract.StartImport;
 import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
@@ -32,6 +34,7 @@ import io.kintsugi.gateway.rest.support.RestRoute;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -65,7 +68,8 @@ public record ImportResource(RuntimeEnvironment env) {
             new ControlImport(
                 id(request),
                 LabeledEnum.parse(ImportAction.class, body.requiredText("action")),
-                readDecision(body))));
+                readDecision(body),
+                request.acceptedRisks())));
   }
 
   static @Nullable HoldDecision readDecision(JsonFieldReader body) {
@@ -147,12 +151,35 @@ public record ImportResource(RuntimeEnvironment env) {
                 Stream.of("access_key", "secret_key", "session_token").anyMatch(body::has)
                     ? readCredentials(body)
                     : null,
-                body.texts("hidden_keys"))));
+                readHiddenSearch(body))));
+  }
+
+  private static @Nullable HiddenSearch readHiddenSearch(JsonFieldReader body) {
+    var names = body.texts("hidden_keys");
+    var search = body.object("hidden_search");
+    if (search == null) {
+      return names == null ? null : new HiddenSearch(names, Map.of(), List.of(), 0, false);
+    }
+    if (names == null) {
+      throw KintsugiException.invalid("hidden_search describes hidden_keys, which is missing.");
+    }
+
+    var versionIds = new HashMap<String, List<String>>();
+    search
+        .objects("versions")
+        .forEach(each -> versionIds.put(each.requiredText("name"), each.textsOrEmpty("ids")));
+    return new HiddenSearch(
+        names,
+        versionIds,
+        search.textsOrEmpty("drives"),
+        requireNonNullElse(search.longValue("age_millis"), 0L),
+        search.isSet("partial"));
   }
 
   private Future<RestResponse> remove(RestRequest request) {
     return call(
-        ImportContract.CONTROL_IMPORT, new ControlImport(id(request), ImportAction.REMOVE, null));
+        ImportContract.CONTROL_IMPORT,
+        new ControlImport(id(request), ImportAction.REMOVE, null, AcceptedRisks.NONE));
   }
 
   private <Q extends Record> Future<RestResponse> call(
@@ -178,6 +205,7 @@ public record ImportResource(RuntimeEnvironment env) {
         .put("users", status.source().users())
         .put("bytes_per_second", status.pace().bytesPerSecond())
         .put("interval", intervalMillis == 0 ? "off" : DurationFormat.formatExact(intervalMillis))
+        .put("searched_drives", status.searchedDrives())
         .put("state", status.state().label())
         .put("steps", status.steps().stream().map(ImportStep::label).toList())
         .put("reason", status.reason())

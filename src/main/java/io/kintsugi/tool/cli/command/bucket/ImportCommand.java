@@ -224,11 +224,34 @@ public final class ImportCommand extends Subcommand {
               description = "Compares everything, but does not read the copies back.")
           boolean quick,
       @Mixin DetachOption detach) {
+    if (!force) {
+      repeatHiddenSearch(id);
+    }
     var task = control(id, force ? "force-finish" : quick ? "quick-finish" : "finish");
     int code = await(task, false, detach.enabled);
-    return force && !detach.enabled
-        ? exitCodeFor(api().get(path(id)).path("state").asText().equals("finished"))
-        : code;
+    return detach.enabled
+        ? code
+        : exitCodeFor(api().get(path(id)).path("state").asText().equals("finished"));
+  }
+
+  /// No pass notices a new hidden object, so the drives of the last search are searched again if
+  /// this machine has them. The finish copies the last batch.
+  private void repeatHiddenSearch(String id) {
+    var task = api().get(path(id));
+    var drives =
+        HiddenObjectSearch.texts(task.path("searched_drives")).stream().map(Path::of).toList();
+    if (drives.isEmpty()
+        || HiddenObjectSearch.texts(task.path("steps")).contains("finish")
+        || !drives.stream().allMatch(HiddenObjectSearch::isDrive)) {
+      return;
+    }
+
+    var search = new HiddenObjectSearch(task);
+    drives.forEach(search::searchDrive);
+    api().patch(path(id), search.takeBatch());
+    while (search.remaining() > 0 && endedWithoutErrors(poll(control(id, "sync"), false))) {
+      api().patch(path(id), search.takeBatch());
+    }
   }
 
   @Command(
@@ -262,6 +285,13 @@ public final class ImportCommand extends Subcommand {
     if (detach) {
       return print(started);
     }
+    var task = poll(started, follow);
+    print(task);
+    return exitCodeFor(endedWithoutErrors(task));
+  }
+
+  /// Shows the progress, and returns the import once it has stopped running.
+  private JsonNode poll(JsonNode started, boolean follow) {
     var id = started.path("id").asText();
     var bar = new ProgressBar(err(), id);
     var task = started;
@@ -278,9 +308,12 @@ public final class ImportCommand extends Subcommand {
       task = api().get(path(id));
     }
     bar.end();
-    print(task);
+    return task;
+  }
+
+  private static boolean endedWithoutErrors(JsonNode task) {
     boolean ended = Set.of("idle", "finished").contains(task.path("state").asText());
-    return exitCodeFor(ended && task.path("pass").path("errors").asLong() == 0);
+    return ended && task.path("pass").path("errors").asLong() == 0;
   }
 
   private static boolean isFollowing(JsonNode task) {

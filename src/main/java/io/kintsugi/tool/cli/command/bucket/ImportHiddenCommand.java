@@ -1,20 +1,10 @@
 package io.kintsugi.tool.cli.command.bucket;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
-import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.tool.cli.command.Subcommand;
-import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.output.UnitFormat;
-import io.kintsugi.tool.cli.support.CliException;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
-import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
@@ -31,13 +21,6 @@ import picocli.CommandLine.ParentCommand;
       "Their names come from MinIO's drives or from a list, and their data through S3."
     })
 public final class ImportHiddenCommand extends Subcommand implements Callable<Integer> {
-  private static final String METADATA_FILE = "xl.meta";
-
-  /// A batch must fit in one request.
-  private static final int BATCH_SIZE = 2_000;
-
-  private static final int BATCH_BYTES = 400_000;
-
   @ParentCommand private ImportCommand imports = new ImportCommand();
 
   @Parameters(paramLabel = "ID")
@@ -62,69 +45,30 @@ public final class ImportHiddenCommand extends Subcommand implements Callable<In
 
   @Override
   public Integer call() {
-    var buckets =
-        api()
-            .get(ImportCommand.path(id))
-            .path("buckets")
-            .valueStream()
-            .map(JsonNode::asText)
-            .toList();
-    var names = new TreeSet<String>();
+    var search = new HiddenObjectSearch(api().get(ImportCommand.path(id)));
     if (sources.file != null) {
       ImportCommand.read("--names", sources.file.toString())
           .lines()
           .filter(line -> !line.isEmpty())
-          .forEach(names::add);
+          .forEach(search::addName);
     }
-    sources.drives.forEach(drive -> search(drive, buckets, names));
-    err().println("Found " + UnitFormat.count(names.size(), "hidden name") + ".");
+    sources.drives.forEach(search::searchDrive);
+    err().println("Found " + UnitFormat.count(search.remaining(), "hidden name") + ".");
+
+    boolean none = search.remaining() == 0;
     int exitCode;
     do {
-      var body = AdminApiClient.object();
-      var batch = body.putArray("hidden_keys");
-      for (int bytes = 0; !names.isEmpty() && batch.size() < BATCH_SIZE && bytes < BATCH_BYTES; ) {
-        bytes += names.first().getBytes(UTF_8).length;
-        batch.add(names.pollFirst());
-      }
-      var changed = api().patch(ImportCommand.path(id), body);
-      exitCode =
-          imports.await(
-              batch.isEmpty() ? changed : imports.control(id, "sync"), false, batch.isEmpty());
-    } while (!names.isEmpty() && exitCode == 0);
-    return exitCode;
-  }
+      var changed = api().patch(ImportCommand.path(id), search.takeBatch());
+      exitCode = imports.await(none ? changed : imports.control(id, "sync"), false, none);
+    } while (search.remaining() > 0 && exitCode == 0);
 
-  private static void search(Path drive, List<String> buckets, Set<String> names) {
-    try (var entries = Files.list(drive)) {
-      if (!Files.isDirectory(drive.resolve(".minio.sys"))) {
-        throw new CliException("USAGE", drive + " is not a drive of MinIO: it has no .minio.sys");
-      }
-      for (var bucket : entries.filter(Files::isDirectory).toList()) {
-        var name = bucket.getFileName().toString();
-        if (!name.startsWith(".")
-            && !name.equals("lost+found")
-            && (buckets.isEmpty() || buckets.contains(name))) {
-          search(bucket, name, false, names);
-        }
-      }
-    } catch (IOException e) {
-      throw CliException.fileError("USAGE", "read", drive, e);
+    long unsearched = search.countUnsearchedSets();
+    if (unsearched > 0) {
+      err()
+          .println(
+              "The search is incomplete: no drive was given for %s of MinIO. Give at least one drive of each."
+                  .formatted(UnitFormat.count(unsearched, "erasure set")));
     }
-  }
-
-  /// An object is a directory with a metadata file, and MinIO's listing does not look inside it.
-  private static void search(Path directory, String name, boolean insideObject, Set<String> names)
-      throws IOException {
-    boolean object = Files.exists(directory.resolve(METADATA_FILE));
-    if (object && insideObject) {
-      names.add(name.replaceFirst("__XLDIR__$", "/"));
-    }
-    try (var entries = Files.newDirectoryStream(directory, Files::isDirectory)) {
-      for (var entry : entries) {
-        search(entry, name + "/" + entry.getFileName(), insideObject || object, names);
-      }
-    } catch (NoSuchFileException _) {
-      // MinIO has deleted it meanwhile.
-    }
+    return exitCodeFor(exitCode == 0 && unsearched == 0);
   }
 }
