@@ -687,6 +687,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'kintsugi_date_unconfirmed{job="kintsugi",instance="a",node="n2"}'
+        values: 1x89 0x30
+    alert_rule_test:
+      - alertname: KintsugiDateUnconfirmed
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi}
+            exp_annotations:
+              summary: The date is not confirmed, so expiry and the end of locks are delayed
+              description: Correct the clock, or run kintsugi expiry confirm-date.
+      - {alertname: KintsugiDateUnconfirmed, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
       - series: 'kintsugi_node_certificate_remaining_seconds{job="kintsugi",instance="a",node="n2"}'
         values: 86400x89 9999999x30
     alert_rule_test:

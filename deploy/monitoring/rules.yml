@@ -368,6 +368,13 @@ groups:
           summary: The clock of node {{ $labels.node }} may be wrong
           description: Compare it with that of the database's host.
 
+      - alert: KintsugiDateUnconfirmed
+        expr: max by (job) (kintsugi_date_unconfirmed) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: The date is not confirmed, so expiry and the end of locks are delayed
+          description: Correct the clock, or run kintsugi expiry confirm-date.
+
       - alert: KintsugiNodeCertificateExpiring
         expr: min by (job, node) (kintsugi_node_certificate_remaining_seconds) < 30 * 86400
         for: 1m

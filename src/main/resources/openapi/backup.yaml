@@ -61,10 +61,15 @@ paths:
       summary: Restore one part of a backup
       tags: [backup]
       x-permission: admin
+      x-risks: [object-expiry]
       parameters:
         - name: dry_run
           in: query
           description: Verify the backup and roll the restore back
+          schema: {type: boolean, default: false}
+        - name: disable_expiry
+          in: query
+          description: Restore the expiry rules that cover existing objects as disabled, and shorten no history
           schema: {type: boolean, default: false}
       requestBody:
         required: true

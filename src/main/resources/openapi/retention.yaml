@@ -108,6 +108,25 @@ paths:
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/RetentionSweep"}}
 
+  /admin/policy/retention/clock:
+    get:
+      operationId: getTrustedTime
+      summary: Get the date, and the time by which data expires and locks end
+      tags: [expiry]
+      x-permission: monitoring:read
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/TrustedTime"}}
+
+  /admin/policy/retention/clock/confirm:
+    post:
+      operationId: confirmDate
+      summary: Trust the date after a long downtime or a jump of the clock
+      tags: [expiry]
+      x-permission: admin
+      x-risks: [date-jump]
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/TrustedTime"}}
+
   /admin/policy/retention/abandoned-uploads:
     get:
       operationId: listAbandonedUploads
@@ -126,6 +145,13 @@ paths:
 
 components:
   schemas:
+    TrustedTime:
+      type: object
+      required: [date, trusted_time, unconfirmed_seconds]
+      properties:
+        date: {type: string, format: date-time, description: By the database's clock}
+        trusted_time: {type: string, format: date-time}
+        unconfirmed_seconds: {type: integer, minimum: 0, description: How far the date is ahead of the trusted time}
     RetentionPolicy:
       type: object
       properties:

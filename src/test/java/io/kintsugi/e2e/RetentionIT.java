@@ -76,6 +76,46 @@ class RetentionIT {
   }
 
   @Test
+  void dateThatHasJumpedEndsNoLockAndExpiresNothingUntilItIsConfirmed() throws Exception {
+    var s3 = store.client();
+    s3.createBucket(b -> b.bucket("records").objectLockEnabledForBucket(true));
+    store.put("records", "ledger", BODY);
+    store.put("records", "log", BODY);
+    var version = s3.headObject(b -> b.bucket("records").key("ledger")).versionId();
+    cli("expiry add old --bucket records --prefix log --set expire_after=30d");
+    // The version was locked for a day, and then the date jumped by 45 days.
+    sql(
+        """
+        WITH clock AS (
+          UPDATE trusted_clock SET shown = shown - interval '45 days', trusted = trusted - interval '45 days'
+        ), aged AS (UPDATE object SET created = created - interval '45 days' WHERE key = 'log')
+        UPDATE version SET attributes = attributes || jsonb_build_object(
+                 'lock:retention-mode', 'COMPLIANCE',
+                 'lock:retention-until', utc_minute(now() - interval '44 days') || ':00Z')
+         WHERE key = 'ledger' RETURNING key
+        """);
+    Runnable delete =
+        () -> s3.deleteObject(b -> b.bucket("records").key("ledger").versionId(version));
+
+    assertThatThrownBy(delete::run).hasMessageContaining("403");
+    assertThatThrownBy(
+            () -> s3.putObjectRetention(b -> b.bucket("records").key("ledger").retention(_ -> {})))
+        .hasMessageContaining("403");
+    sweep();
+    assertThat(store.find("records", "log")).isNotNull();
+    assertThat(cli("expiry clock").out()).contains("45d", "confirm-date");
+    assertConforms(POLICY + "/clock", POLICY + "/clock");
+    var refusal = CliResult.run(Map.of("KINTSUGI_URL", node.httpUrl()), "expiry", "confirm-date");
+    assertThat(refusal.err()).contains("Locks that end: 1.", "expire: 1.", "date-jump");
+
+    assertThat(cli("expiry confirm-date --accept-risk date-jump").out()).contains("is trusted");
+    delete.run();
+    sweep();
+    assertThat(store.find("records", "log")).isNull();
+    cli("expiry remove old --bucket records");
+  }
+
+  @Test
   @Tag("smoke")
   void globalRuleExpiresWhatDryRunShowedUnlessBucketHasOwnRules() throws Exception {
     for (var bucket : List.of("plain", "exempt")) {

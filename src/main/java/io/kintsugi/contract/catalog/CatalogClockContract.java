@@ -2,30 +2,49 @@ package io.kintsugi.contract.catalog;
 
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.bus.RpcMethod;
-import org.jspecify.annotations.Nullable;
+import java.time.Duration;
+import java.time.Instant;
 
-/// Catalog RPCs that limit the effects of a wrong clock. They are idempotent and work while the
-/// catalog is fenced.
+/// Catalog RPCs that limit the effects of a wrong clock. They are idempotent.
 public final class CatalogClockContract {
   public static final RpcMethod<CorrectTimes, EmptyResponse> CORRECT_TIMES =
       new RpcMethod<>(
               "catalog.call.correct-times.v1", CorrectTimes.class, EmptyResponse.class, 600_000)
           .local();
+
+  /// Works while the catalog is fenced. Without the database, it fails with UNAVAILABLE
+  /// (`what=catalog`).
   public static final RpcMethod<CheckClock, ClockVerdict> CHECK_CLOCK =
       new RpcMethod<>("catalog.call.check-clock.v1", CheckClock.class, ClockVerdict.class).local();
 
-  /// Records the current time and, if the clock went back, corrects stored times in the future.
-  public record CorrectTimes() {}
+  /// Counts the retentions that have ended by the date, but not by the trusted time.
+  public static final RpcMethod<CheckClock, EndingLocks> COUNT_ENDING_LOCKS =
+      new RpcMethod<>(
+          "catalog.call.count-ending-locks.v1", CheckClock.class, EndingLocks.class, 20_000);
+
+  /// Sets the trusted time to the date. Operators reach it only through the gate.
+  public static final RpcMethod<TrustDate, ClockVerdict> TRUST_DATE =
+      new RpcMethod<>("catalog.call.trust-date.v1", TrustDate.class, ClockVerdict.class);
+
+  /// Advances the trusted time and, if the clock went back, corrects stored times in the future.
+  ///
+  /// @param idle whether the node is idle, so that its disks should not be woken
+  public record CorrectTimes(boolean idle) {}
 
   public record CheckClock() {}
 
-  /// Whether data may be deleted because of its age.
+  public record TrustDate() {}
+
+  public record EndingLocks(long count) {}
+
+  /// The database's date, and how far it is believed.
   ///
-  /// @param doubt why the clock may be ahead, or null if it is trusted
-  /// @param suspect whether the clock has jumped in either direction, or differs from the node's
-  public record ClockVerdict(@Nullable String doubt, @Nullable Boolean suspect) {
-    public ClockVerdict(@Nullable String doubt) {
-      this(doubt, doubt != null);
+  /// @param trusted the time by which data expires and locks end; never after the date
+  /// @param unconfirmed whether the two differ by so much that an operator should look
+  /// @param suspect whether the date has gone back, or differs from the node's
+  public record ClockVerdict(Instant date, Instant trusted, boolean unconfirmed, boolean suspect) {
+    public Duration lag() {
+      return Duration.between(trusted, date);
     }
   }
 

@@ -462,7 +462,7 @@ public final class CatalogContract {
   ///   while versioning was off
   /// @param range null for the entire object. In an encrypted object it may count plaintext or
   ///   stored bytes, because the segments for both are returned.
-  /// @param dataId lets a running read find its segments for as long as any version keeps them
+  /// @param dataId lets a running read find its segments until they are collected
   public record FindObject(
       String bucket,
       String key,

@@ -4,6 +4,7 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.shard.PackLocation;
 import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.core.bus.RpcMethod;
+import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -50,6 +51,22 @@ public final class CatalogGcContract {
       new RpcMethod<>("catalog.call.get-verify-stats.v1", GetVerifyStats.class, VerifyStats.class);
   public static final RpcMethod<SetSafeMode, EmptyResponse> SET_SAFE_MODE =
       new RpcMethod<>("catalog.call.set-safe-mode.v1", SetSafeMode.class, EmptyResponse.class);
+
+  public static final RpcMethod<HoldData, EmptyResponse> HOLD_DATA =
+      new RpcMethod<>("catalog.call.hold-data.v1", HoldData.class, EmptyResponse.class);
+
+  /// Keeps the segments of versions from garbage collection for a [#LIFETIME], or ends that early.
+  ///
+  /// @param holder a random id of the caller, whose holds are independent of any other's
+  /// @param held the ids of versions that own segments; none of them may be in `released`
+  public record HoldData(String holder, List<String> held, List<String> released) {
+    public static final Duration LIFETIME = Duration.ofMinutes(5);
+
+    public HoldData {
+      held = List.copyOf(held);
+      released = List.copyOf(released);
+    }
+  }
 
   /// Turns shards that their writer has given up into garbage without a grace period, except those
   /// that a location refers to. A segment that is not committed yet never will be, even if its

@@ -1,6 +1,7 @@
 package io.kintsugi.contract.metadata;
 
 import io.kintsugi.contract.analytics.AnalyticsContract.MetricCursor;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
@@ -133,7 +134,10 @@ public final class BackupContract {
   /// Requests a restore.
   ///
   /// @param dryRun whether to roll the transaction back
-  public record RestoreBackup(String content, boolean dryRun) {}
+  /// @param disableExpiry whether expiry rules that cover existing objects return disabled, and
+  ///   longer history periods stay. Otherwise these need the risk `object-expiry` to be accepted
+  public record RestoreBackup(
+      String content, boolean dryRun, boolean disableExpiry, AcceptedRisks accepted) {}
 
   /// Describes a backup, or the result of restoring it.
   ///

@@ -98,11 +98,13 @@ public final class MemberContract {
   ///
   /// @param freeBytes the space left for the data directory or the embedded database, whichever has
   ///   less
-  /// @param clockSuspect whether the clock has jumped or differs from the database's
+  /// @param clockSuspect whether the clock has gone back or differs from the database's
+  /// @param dateUnconfirmed whether expiry and locks wait for an operator to confirm the date
   /// @param databaseCertificateExpires of the `sslcert` with which the node logs in
   public record HostCondition(
       @Nullable Long freeBytes,
       @Nullable Boolean clockSuspect,
+      @Nullable Boolean dateUnconfirmed,
       @Nullable Instant databaseCertificateExpires) {}
 
   /// Deployment result of one verticle.

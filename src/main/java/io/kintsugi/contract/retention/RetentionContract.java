@@ -1,5 +1,7 @@
 package io.kintsugi.contract.retention;
 
+import io.kintsugi.contract.catalog.CatalogClockContract.ClockVerdict;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
@@ -19,6 +21,13 @@ public final class RetentionContract {
           ChangeRetentionPolicy.class,
           RetentionPolicy.class);
 
+  /// Changes a policy for a backup. What the rules that this adds remove is retained.
+  public static final RpcMethod<ChangeRetentionPolicy, RetentionPolicy> RESTORE_RETENTION_POLICY =
+      new RpcMethod<>(
+          "catalog.call.restore-retention-policy.v1",
+          ChangeRetentionPolicy.class,
+          RetentionPolicy.class);
+
   /// Validates a change and returns the resulting policy without saving it.
   public static final RpcMethod<ChangeRetentionPolicy, RetentionPolicy> PREVIEW_RETENTION_POLICY =
       new RpcMethod<>(
@@ -33,6 +42,10 @@ public final class RetentionContract {
           RetentionBuckets.class);
   public static final RpcMethod<ExpirePage, ExpiredPage> EXPIRE_PAGE =
       new RpcMethod<>("catalog.call.expire-page.v1", ExpirePage.class, ExpiredPage.class);
+
+  /// A dry run of a page as it would be after [#CONFIRM_DATE]. It needs `dryRunRules`.
+  public static final RpcMethod<ExpirePage, ExpiredPage> PREVIEW_PAGE_BY_DATE =
+      new RpcMethod<>("catalog.call.preview-page-by-date.v1", ExpirePage.class, ExpiredPage.class);
 
   /// Only counts, because garbage collection deletes finished tasks.
   public static final RpcMethod<ExpireHistory, ExpiredHistory> COUNT_EXPIRED_TASKS =
@@ -57,6 +70,10 @@ public final class RetentionContract {
   public static final RpcMethod<ChangeRetentionPolicy, SweepReport> DRY_RUN =
       new RpcMethod<>("retention.call.dry-run.v1", ChangeRetentionPolicy.class, SweepReport.class);
 
+  /// Makes the date the trusted time. Refused unless the risk `date-jump` is accepted.
+  public static final RpcMethod<ConfirmDate, ClockVerdict> CONFIRM_DATE =
+      new RpcMethod<>("retention.call.confirm-date.v1", ConfirmDate.class, ClockVerdict.class);
+
   /// Starts a sweep unless one is running.
   public static final RpcMethod<SweepRequest, SweepReport> START_SWEEP =
       new RpcMethod<>("retention.call.start-sweep.v1", SweepRequest.class, SweepReport.class)
@@ -77,6 +94,8 @@ public final class RetentionContract {
   /// The abandoned uploads that a sweep has left.
   public static final Topic<ExpiryTotal> ABANDONED_UPLOADS_COUNTED =
       new Topic<>("retention.event.abandoned-uploads-counted.v1", ExpiryTotal.class);
+
+  public record ConfirmDate(AcceptedRisks accepted) {}
 
   public record AbortUploads(boolean dryRun) {}
 

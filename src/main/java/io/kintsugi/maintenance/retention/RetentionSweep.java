@@ -2,6 +2,7 @@ package io.kintsugi.maintenance.retention;
 
 import static io.kintsugi.core.VirtualThreads.async;
 
+import io.kintsugi.common.job.ClockGuard;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.model.task.TaskSummary;
@@ -28,7 +29,6 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.Schedules;
 import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -70,7 +70,6 @@ final class RetentionSweep {
   private final long epoch;
   private final Runnable onProgress;
   private final Instant started;
-  private final long startedNanos;
   private final Map<ExpiryKind, ExpiryTotal> totals = new EnumMap<>(ExpiryKind.class);
   private final List<ExpiredItem> examples = new ArrayList<>();
   private SweepState state = SweepState.RUNNING;
@@ -95,7 +94,6 @@ final class RetentionSweep {
     dryRun = term == null;
     epoch = term == null ? 0 : term.epoch();
     started = env.clock().instant();
-    startedNanos = env.nanos();
   }
 
   /// Fails if any step has failed, and with CANCELLED if the sweep was cancelled.
@@ -135,6 +133,26 @@ final class RetentionSweep {
       sweep.preview(change);
     } finally {
       timeout.cancel();
+    }
+    sweep.finish();
+    return sweep.report();
+  }
+
+  /// Evaluates the saved rules as if the date were confirmed.
+  static SweepReport previewByDate(RuntimeEnvironment env) {
+    var sweep = new RetentionSweep(env, null, () -> {});
+    var buckets = sweep.listBuckets();
+    var global = sweep.loadGlobalPolicy().rules();
+    var method = RetentionContract.PREVIEW_PAGE_BY_DATE;
+    if (!global.isEmpty()) {
+      sweep.sweepBuckets(method, buckets.withGlobalRules(), global);
+    }
+    for (var bucket : buckets.withOwnRules()) {
+      if (sweep.mayContinue()) {
+        var own = new GetRetentionPolicy(bucket);
+        var rules = env.bus().call(RetentionContract.GET_RETENTION_POLICY, own).rules();
+        sweep.sweepBuckets(method, List.of(bucket), rules);
+      }
     }
     sweep.finish();
     return sweep.report();
@@ -213,11 +231,21 @@ final class RetentionSweep {
   }
 
   private void sweepBuckets(List<String> buckets, @Nullable List<RetentionRule> dryRunRules) {
+    sweepBuckets(RetentionContract.EXPIRE_PAGE, buckets, dryRunRules);
+  }
+
+  private void sweepBuckets(
+      RpcMethod<ExpirePage, ExpiredPage> method,
+      List<String> buckets,
+      @Nullable List<RetentionRule> dryRunRules) {
     bucketsTotal += buckets.size();
     for (var bucket : buckets) {
       try {
         for (var phase : SweepPhase.values()) {
-          sweepPhase(bucket, phase, dryRunRules);
+          forEachPage(
+              method,
+              after -> new ExpirePage(bucket, phase, after, epoch, dryRunRules),
+              this::addPage);
         }
       } catch (RuntimeException e) {
         if (!KintsugiException.from(e).is(FailureCode.NOT_FOUND)) {
@@ -226,14 +254,6 @@ final class RetentionSweep {
       }
       bucketsDone += isRunning() ? 1 : 0;
     }
-  }
-
-  private void sweepPhase(
-      String bucket, SweepPhase phase, @Nullable List<RetentionRule> dryRunRules) {
-    forEachPage(
-        RetentionContract.EXPIRE_PAGE,
-        after -> new ExpirePage(bucket, phase, after, epoch, dryRunRules),
-        this::addPage);
   }
 
   private void countAbandonedUploads() {
@@ -273,11 +293,6 @@ final class RetentionSweep {
     if (dryRun && env.clock().instant().isAfter(started.plus(DRY_RUN_LIMIT))) {
       end(SweepState.TRUNCATED);
     }
-    if (Schedules.isInFuture(
-        env.clock().instant(), started.plusNanos(env.nanos() - startedNanos))) {
-      // The clock has jumped forward, and is checked before the next sweep.
-      cancel();
-    }
     return isRunning();
   }
 
@@ -307,7 +322,11 @@ final class RetentionSweep {
       ExpiryKind kind, RpcMethod<ExpireHistory, ExpiredHistory> method, long ageMillis) {
     try {
       while (mayContinue()) {
-        long count = env.bus().call(method, new ExpireHistory(ageMillis, dryRun)).count();
+        // Only the catalog knows the trusted time. The other features count from the date.
+        boolean byDate = kind == ExpiryKind.AUDIT || kind == ExpiryKind.ALERTS;
+        long lagMillis = byDate ? ClockGuard.measureLag(env).await().toMillis() : 0;
+        var request = new ExpireHistory(ageMillis + lagMillis, dryRun);
+        long count = env.bus().call(method, request).count();
         add(kind, count, 0);
         if (term == null || count < ExpireHistory.BATCH_SIZE) {
           return;

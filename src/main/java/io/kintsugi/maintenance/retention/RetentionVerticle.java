@@ -38,6 +38,10 @@ public final class RetentionVerticle extends FeatureVerticle<RetentionVerticle.S
     env.bus()
         .handle(
             RetentionContract.DRY_RUN, change -> async(() -> RetentionSweep.dryRun(env, change)));
+    env.bus()
+        .handle(
+            RetentionContract.CONFIRM_DATE,
+            request -> async(() -> DateConfirmation.confirm(env, request)));
     runner =
         new SingletonRunner(
             env,

@@ -2,7 +2,6 @@ package io.kintsugi.maintenance.retention;
 
 import static io.kintsugi.core.VirtualThreads.async;
 
-import io.kintsugi.common.job.ClockGuard;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.model.task.TaskKind;
@@ -25,7 +24,7 @@ final class SweepScheduler {
 
   SweepScheduler(LeaseTerm term) {
     this.term = term;
-    job = new PeriodicJob(term, TaskKind.EXPIRY, () -> ClockGuard.run(term, () -> sweep(false)));
+    job = new PeriodicJob(term, TaskKind.EXPIRY, () -> sweep(false));
   }
 
   void start(Duration firstDelay, Duration period) {
@@ -66,7 +65,6 @@ final class SweepScheduler {
     // A cancelled sweep may still be finishing its last page.
     return job.awaitRun()
         .compose(_ -> {
-          // An operator who asks for a sweep vouches for the clock.
           job.runNow(() -> sweep(abortsUploads));
           return report();
         });

@@ -35,6 +35,7 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /// Migrates the `access` schema and registers the [AccessContract] handlers.
@@ -230,7 +231,7 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
           new PeriodicJob(
                   env,
                   TaskKind.CREDENTIAL_PURGE,
-                  () -> ClockGuard.run(env, () -> purge(credentials, sessions, revocations, env)))
+                  () -> ClockGuard.run(env, now -> purge(credentials, sessions, revocations, now)))
               .every(PURGE_INTERVAL)
               .withBackoff()
               .start();
@@ -330,11 +331,10 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
       CredentialRepository credentials,
       BrowserSessionHandler sessions,
       TemporaryKeyRevocations revocations,
-      RuntimeEnvironment env) {
-    var now = env.clock().instant();
+      Instant now) {
     return Future.join(
         credentials.removeExpiredBefore(now.minus(EXPIRED_CREDENTIAL_RETENTION)),
         sessions.removeExpiredBefore(now.minus(ENDED_SESSION_RETENTION)),
-        revocations.removeObsolete());
+        revocations.removeObsolete(now));
   }
 }

@@ -7,6 +7,7 @@ import io.kintsugi.contract.access.LoginContract.TemporaryKey;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -78,10 +79,10 @@ final class TemporaryKeyRevocations {
                     snapshot.stamps().getOrDefault(subject, 0L) > key.revocationStamp()));
   }
 
-  Future<?> removeObsolete() {
+  Future<?> removeObsolete(Instant now) {
     return db.query(
         "DELETE FROM temporary_key_revocation WHERE stamp < $1",
-        env.clock().millis() - RETENTION.toMillis());
+        now.toEpochMilli() - RETENTION.toMillis());
   }
 
   private Future<Snapshot> recentSnapshot() {

@@ -2,6 +2,7 @@ package io.kintsugi.metadata.backup;
 
 import io.kintsugi.common.sql.PgConnectionConfig;
 import io.kintsugi.contract.metadata.BackupContract.BackupSummary;
+import io.kintsugi.contract.metadata.BackupContract.RestoreBackup;
 import io.kintsugi.contract.metadata.BackupContract.TableRows;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.metadata.backup.BackupArchive.SchemaDump;
@@ -64,7 +65,7 @@ final class BackupRepository {
   }
 
   /// Closing the connection without a commit discards a dry run or a failed restore.
-  RestoredTables write(BackupArchive archive, boolean dryRun) {
+  RestoredTables write(BackupArchive archive, RestoreBackup request) {
     try (var connection = database.connect()) {
       begin(connection, Connection.TRANSACTION_READ_COMMITTED);
       var cluster = cluster(connection);
@@ -79,7 +80,7 @@ final class BackupRepository {
       var policies = new ArrayList<ChangedPolicy>();
       for (var dump : archive.schemas()) {
         if (dump.feature().equals(PolicyBackup.FEATURE) && dump.version() <= PolicyBackup.VERSION) {
-          policies.addAll(PolicyBackup.plan(connection, dump, warnings));
+          policies.addAll(PolicyBackup.plan(connection, dump, request, warnings));
           written.add(new TableRows(dump.feature() + ".policy", policies.size()));
           continue;
         }
@@ -94,7 +95,7 @@ final class BackupRepository {
           skipped.add(dump.feature());
         }
       }
-      if (!dryRun) {
+      if (!request.dryRun()) {
         connection.commit();
       }
       var names = policies.stream().map(ChangedPolicy::name).toList();

@@ -151,15 +151,16 @@ public final class BackupVerticle extends FeatureVerticle<BackupVerticle.Setting
     var tables = archive.without(HistoryBackup.FEATURE);
     var summary =
         request.dryRun() || tables.schemas().isEmpty()
-            ? onWorker(() -> repository().write(tables, true).summary())
+            ? onWorker(() -> repository().write(tables, request).summary())
             : new JournaledWriter(env.bus())
-                .write(() -> async(() -> restoreTables(env, tables)))
+                .write(() -> async(() -> restoreTables(env, tables, request)))
                 .await();
     return history == null ? summary : restoreHistory(env, history, request.dryRun(), summary);
   }
 
-  private BackupSummary restoreTables(RuntimeEnvironment env, BackupArchive archive) {
-    var restored = onWorker(() -> repository().write(archive, false));
+  private BackupSummary restoreTables(
+      RuntimeEnvironment env, BackupArchive archive, RestoreBackup request) {
+    var restored = onWorker(() -> repository().write(archive, request));
     var summary = restored.summary();
     LOG.warn("Backup restored createdAt={}", summary.createdAt());
     env.bus().publish(AccessContract.CREDENTIALS_CHANGED, new CredentialsChanged());

@@ -58,7 +58,7 @@ final class ExpiryRestorePolicy {
         : savedMillis;
   }
 
-  private static RetentionRule disable(RetentionRule rule) {
+  static RetentionRule disable(RetentionRule rule) {
     return new RetentionRule(
         rule.id(),
         /* enabled= */ false,

@@ -6,6 +6,7 @@ import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
 import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
+import io.kintsugi.contract.metadata.BackupContract.RestoreBackup;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionPolicy;
@@ -137,18 +138,22 @@ final class PolicyBackup {
 
   /// Returns the changes to make, in an order in which an interruption exposes no bucket to the
   /// global expiry rules: buckets get their own rules before these change, and lose them after.
-  /// Blocks.
+  /// Blocks, and throws the refusal of [ExpiryRestoreGuard].
   ///
   /// @param warnings receives the deviations from the backup that [ExpiryRestorePolicy] requires
-  static List<ChangedPolicy> plan(Connection connection, SchemaDump dump, List<String> warnings)
+  static List<ChangedPolicy> plan(
+      Connection connection, SchemaDump dump, RestoreBackup request, List<String> warnings)
       throws SQLException {
+    var guard = new ExpiryRestoreGuard(connection, request.disableExpiry(), request.accepted());
     var first = new ArrayList<ChangedPolicy>();
     var last = new ArrayList<ChangedPolicy>();
     var global = loadRetention(connection, RETENTION);
     for (var policy : findChanged(connection, dump, warnings)) {
       var json = policy.kind().equals(RETENTION) ? policy.content() : null;
       boolean isGlobal = policy.bucket().isEmpty();
-      if (json == null || (!isGlobal && !new JsonObject(json).getJsonArray("rules").isEmpty())) {
+      boolean hasOwnRules =
+          json != null && !isGlobal && !new JsonObject(json).getJsonArray("rules").isEmpty();
+      if (json == null || (hasOwnRules && !guard.hasContent(policy.bucket()))) {
         first.add(policy);
         continue;
       }
@@ -159,12 +164,15 @@ final class PolicyBackup {
         // It precedes the policies of the buckets.
         var unknown = queryText(connection, UNKNOWN_BUCKET, dump.tables().getFirst().json());
         global = ExpiryRestorePolicy.forGlobal(saved, current, unknown != null);
-        target = global;
-        if (!target.rules().equals(saved.rules())) {
+        if (!global.rules().equals(saved.rules())) {
           warnings.add(
               "Global expiry rules return disabled, because they would also delete from bucket %s. Enable them with 'kintsugi expiry add ID --prefix PREFIX --set FIELD=VALUE'."
                   .formatted(unknown));
         }
+        global = guard.review("", global, current);
+        target = global;
+      } else if (hasOwnRules) {
+        target = guard.review(policy.bucket(), saved, current);
       } else {
         target = ExpiryRestorePolicy.forBucketWithoutRules(saved, current, global);
         if (!target.rules().isEmpty()) {
@@ -175,9 +183,12 @@ final class PolicyBackup {
       }
       if (!target.equals(current)) {
         var content = StoredPolicyCodec.encode(target);
-        last.add(new ChangedPolicy(RETENTION, policy.bucket(), content, policy.currentVersion()));
+        var change =
+            new ChangedPolicy(RETENTION, policy.bucket(), content, policy.currentVersion());
+        (hasOwnRules ? first : last).add(change);
       }
     }
+    guard.conclude(warnings);
     first.addAll(last);
     return first;
   }
@@ -243,7 +254,7 @@ final class PolicyBackup {
     }
     var saved = StoredPolicyCodec.decodeRetentionPolicy(json.encode());
     bus.call(
-        RetentionContract.CHANGE_RETENTION_POLICY,
+        RetentionContract.RESTORE_RETENTION_POLICY,
         new ChangeRetentionPolicy(
             policy.bucket().isEmpty() ? null : policy.bucket(),
             null,

@@ -24,6 +24,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -247,7 +248,7 @@ final class ReplicaMaintainer {
   }
 
   /// Without the retention policy, rolls up but expires nothing, and then fails.
-  private Future<?> rollUp() {
+  private Future<?> rollUp(Instant now) {
     var configured = settings.hourRetentionMillis();
     var retentionMillis =
         configured != null
@@ -257,12 +258,11 @@ final class ReplicaMaintainer {
                 .map(RetentionPolicy::metricsMillis);
     return retentionMillis
         .otherwise(Long.MAX_VALUE)
-        .compose(this::proposeRollUp)
+        .compose(millis -> proposeRollUp(now.toEpochMilli(), millis))
         .compose(_ -> retentionMillis);
   }
 
-  private Future<?> proposeRollUp(long retentionMillis) {
-    long now = env.clock().millis();
+  private Future<?> proposeRollUp(long now, long retentionMillis) {
     long rawMillis = settings.tuning().rawRetentionMillis();
     long minuteMillis = settings.tuning().minuteRetentionMillis();
     var command =

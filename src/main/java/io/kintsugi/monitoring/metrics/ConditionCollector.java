@@ -609,6 +609,9 @@ final class ConditionCollector {
     if (host.clockSuspect() != null) {
       sink.accept(ConditionGauge.NODE_CLOCK_SUSPECT, labels, host.clockSuspect() ? 1 : 0);
     }
+    if (host.dateUnconfirmed() != null) {
+      sink.accept(ConditionGauge.DATE_UNCONFIRMED, labels, host.dateUnconfirmed() ? 1 : 0);
+    }
     var seconds = remainingSeconds(host.databaseCertificateExpires());
     sink.acceptIfKnown(ConditionGauge.DATABASE_CERTIFICATE_REMAINING_SECONDS, labels, seconds);
   }

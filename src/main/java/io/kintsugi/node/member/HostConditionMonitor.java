@@ -28,7 +28,7 @@ final class HostConditionMonitor {
   private final RuntimeEnvironment env;
   private final Path dataDir;
   private final @Nullable Path databaseCertificate;
-  private HostCondition latest = new HostCondition(null, null, null);
+  private HostCondition latest = new HostCondition(null, null, null, null);
 
   HostConditionMonitor(
       Vertx vertx, RuntimeEnvironment env, Path dataDir, @Nullable Path databaseCertificate) {
@@ -46,15 +46,29 @@ final class HostConditionMonitor {
   void start() {
     var freeBytes = read(dataDir, HostConditionMonitor::measureFreeBytes);
     var expiry = read(databaseCertificate, HostConditionMonitor::readExpiry);
-    var clockSuspect =
-        env.bus()
-            .request(CatalogClockContract.CHECK_CLOCK, new CheckClock())
-            .map(ClockVerdict::suspect);
-    Future.join(freeBytes, clockSuspect, expiry)
+    Future.join(freeBytes, checkClock(), expiry)
         .onComplete(_ -> {
-          latest = new HostCondition(freeBytes.result(), clockSuspect.result(), expiry.result());
+          latest =
+              new HostCondition(
+                  freeBytes.result(),
+                  latest.clockSuspect(),
+                  latest.dateUnconfirmed(),
+                  expiry.result());
           env.after(INTERVAL, this::start);
         });
+  }
+
+  /// Updates the state of the clock, which becomes unknown if the check fails.
+  Future<ClockVerdict> checkClock() {
+    return env.bus()
+        .request(CatalogClockContract.CHECK_CLOCK, new CheckClock())
+        .andThen(clock ->
+            latest =
+                new HostCondition(
+                    latest.freeBytes(),
+                    clock.succeeded() ? clock.result().suspect() : null,
+                    clock.succeeded() ? clock.result().unconfirmed() : null,
+                    latest.databaseCertificateExpires()));
   }
 
   private interface PathReader<T> {

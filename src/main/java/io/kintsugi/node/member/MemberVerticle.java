@@ -64,11 +64,15 @@ public final class MemberVerticle extends FeatureVerticle<MemberVerticle.Setting
       assessor.start();
     }
     nodes.readRegister();
-    new IdlePacer(env).every(REGISTER_REFRESH_INTERVAL, nodes::readRegister);
+    var pacer = new IdlePacer(env);
+    pacer.every(REGISTER_REFRESH_INTERVAL, nodes::readRegister);
     new PeriodicJob(
             env,
             TaskKind.CLOCK_CHECK,
-            () -> env.bus().request(CatalogClockContract.CORRECT_TIMES, new CorrectTimes()))
+            () ->
+                env.bus()
+                    .request(CatalogClockContract.CORRECT_TIMES, new CorrectTimes(pacer.isIdle()))
+                    .onSuccess(_ -> host.checkClock()))
         .every(CLOCK_CHECK_INTERVAL)
         .whenIdle(IdlePacer.IDLE_INTERVAL)
         .start()

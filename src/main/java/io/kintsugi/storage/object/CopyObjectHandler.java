@@ -36,6 +36,7 @@ import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.WriteId;
 import io.kintsugi.storage.object.encryption.DecryptingContentSource;
 import io.kintsugi.storage.object.read.ObjectReaderFactory;
+import io.kintsugi.storage.object.read.ReadHoldKeeper;
 import io.kintsugi.storage.object.read.ReadPurpose;
 import io.kintsugi.storage.object.read.ShardContentSource;
 import io.kintsugi.storage.object.write.ObjectCommitter;
@@ -67,6 +68,7 @@ final class CopyObjectHandler {
   private final RuntimeEnvironment env;
   private final KeyRing keys;
   private final ObjectReaderFactory readers;
+  private final ReadHoldKeeper holds;
   private final WriteJobFactory jobFactory;
   private final WritePipeline writePipeline;
 
@@ -80,12 +82,14 @@ final class CopyObjectHandler {
       RuntimeEnvironment env,
       KeyRing keys,
       ObjectReaderFactory readers,
+      ReadHoldKeeper holds,
       WriteJobFactory jobFactory,
       WritePipeline writePipeline) {
 
     this.env = env;
     this.keys = keys;
     this.readers = readers;
+    this.holds = holds;
     this.jobFactory = jobFactory;
     this.writePipeline = writePipeline;
     env.bus()
@@ -213,7 +217,7 @@ final class CopyObjectHandler {
         new CopySourceBody(
             entry, sourceKey, fullRange, algorithm, request.requestId(), request.caller());
     var stored = writePipeline.writeObject(job, body, condition, BucketEventType.COPY);
-    return announceUntil(stored, body, job, sourceId)
+    return announceUntil(holds.holdDuring(entry.ownerId(), stored), body, job, sourceId)
         .map(copy -> new ObjectStored(copy.versionId(), copy.info(), copy.publicId(), sourceId));
   }
 
@@ -273,7 +277,8 @@ final class CopyObjectHandler {
           var body =
               new CopySourceBody(
                   entry, sourceKey, range, algorithm, request.requestId(), request.caller());
-          return announceUntil(writePipeline.writePart(job, body), body, job, sourceId);
+          var written = writePipeline.writePart(job, body);
+          return announceUntil(holds.holdDuring(entry.ownerId(), written), body, job, sourceId);
         })
         .map(part ->
             new PartStored(

@@ -22,6 +22,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.storage.object.encryption.DecryptingContentSource;
 import io.kintsugi.storage.object.read.ObjectReaderFactory;
+import io.kintsugi.storage.object.read.ReadHoldKeeper;
 import io.kintsugi.storage.object.read.ReadPurpose;
 import io.kintsugi.storage.object.read.ShardContentSource;
 import io.kintsugi.storage.object.support.ForegroundLoadReporter;
@@ -39,6 +40,7 @@ final class GetObjectHandler {
   private final RuntimeEnvironment env;
   private final KeyRing keys;
   private final ObjectReaderFactory readers;
+  private final ReadHoldKeeper holds;
   private final TransferMemoryLimiter memoryLimiter;
   private final OfflineCacheClient cache;
   private final ForegroundLoadReporter load;
@@ -50,12 +52,14 @@ final class GetObjectHandler {
       RuntimeEnvironment env,
       KeyRing keys,
       ObjectReaderFactory readers,
+      ReadHoldKeeper holds,
       TransferMemoryLimiter memoryLimiter,
       long segmentListBytes,
       ForegroundLoadReporter load) {
     this.env = env;
     this.keys = keys;
     this.readers = readers;
+    this.holds = holds;
     this.load = load;
     this.memoryLimiter = memoryLimiter;
     freeSegmentListBytes = segmentListBytes;
@@ -103,7 +107,9 @@ final class GetObjectHandler {
             Promise.promise());
     var shards = new ShardContentSource(readers, entry, ReadPurpose.CONTENT);
     limitSegmentList(download, shards);
-    return read(download, shards).onFailure(_ -> download.ended().tryComplete());
+    var opened = read(download, shards).onFailure(_ -> download.ended().tryComplete());
+    holds.holdDuring(entry.ownerId(), download.ended().future());
+    return opened;
   }
 
   /// An object can have 10,000 segments, which a thousand downloads cannot all keep.

@@ -17,6 +17,7 @@ import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.storage.object.read.HedgedReadController;
 import io.kintsugi.storage.object.read.ObjectReaderFactory;
 import io.kintsugi.storage.object.read.PrefetchBudget;
+import io.kintsugi.storage.object.read.ReadHoldKeeper;
 import io.kintsugi.storage.object.support.BucketConfigCache;
 import io.kintsugi.storage.object.support.DataPathConfig;
 import io.kintsugi.storage.object.support.ForegroundLoadReporter;
@@ -103,12 +104,14 @@ public final class ObjectVerticle extends FeatureVerticle<ObjectVerticle.Setting
         new WritePipeline(writers, sessionManager, buckets, limiter, QuotaReservations.of(vertx));
     var load = new ForegroundLoadReporter(env);
     load.start();
-    var getHandler = new GetObjectHandler(env, keys, readers, limiter, segmentListBytes, load);
+    var holds = new ReadHoldKeeper(env);
+    var getHandler =
+        new GetObjectHandler(env, keys, readers, holds, limiter, segmentListBytes, load);
     var staging =
         UploadReceiver.Staging.of(
             vertx, settings().spoolDirectory(), settings().stagedSegmentBytes());
     var putHandler = new PutObjectHandler(env, jobFactory, writePipeline, staging);
-    var copyHandler = new CopyObjectHandler(env, keys, readers, jobFactory, writePipeline);
+    var copyHandler = new CopyObjectHandler(env, keys, readers, holds, jobFactory, writePipeline);
     var bus = env.bus();
     bus.handle(ObjectContract.PUT_OBJECT.sameLoopFirst(), load.instrument(putHandler::putObject));
     bus.handle(ObjectContract.PUT_PART.sameLoopFirst(), load.instrument(putHandler::putPart));

@@ -63,6 +63,7 @@ export const ALERT_ADVICE = new Map(Object.entries({
   StorageCapacityWarning: capacity,
   StorageCapacityCritical: [...capacity, 'collect-garbage'],
   StorageFillingUp: capacity,
+  DateUnconfirmed: ['Confirm the date if it is right, and otherwise correct the clock.', 'expiry'],
   UploadsAbandoned: ['Abort them. An expiry rule can abort future ones.', 'abort-uploads'],
   OriginAlmostFull: ['Rebalance the pool, add an origin, or delete data.', 'pool', 'origins'],
   BucketUnderprotected: ['The overview names the buckets. Make room for them, or accept a layout by saving it in the bucket\'s settings.', 'plan', 'buckets'],

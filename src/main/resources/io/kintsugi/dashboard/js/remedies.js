@@ -23,6 +23,7 @@ const REMEDIES = {
   bucket: ({ bucket }) => adminLink(url`#/buckets?bucket=${bucket}&settings=general`, 'Bucket settings'),
   buckets: () => link('#/buckets', 'Show buckets'),
   channels: () => link('#/alerts?tab=channels', 'Show channels'),
+  expiry: () => link('#/expiry', 'Check the date'),
   integrations: () => adminLink('#/integrations', 'Show targets'),
   keys: () => adminLink('#/keys', 'Show keys and tokens'),
   nodes: () => link('#/origins', 'Show nodes'),

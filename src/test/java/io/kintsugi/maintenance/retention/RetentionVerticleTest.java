@@ -31,6 +31,7 @@ import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicLong;
@@ -47,6 +48,7 @@ class RetentionVerticleTest {
   private final List<RetentionContract.ExpireHistory> uploadExpiries = new CopyOnWriteArrayList<>();
   private final List<Boolean> abandonedDryRuns = new CopyOnWriteArrayList<>();
   private final AtomicLong auditBatches = new AtomicLong();
+  private volatile long alertAgeMillis;
   private volatile List<String> buckets = List.of("broken", "good");
 
   @BeforeEach
@@ -76,7 +78,12 @@ class RetentionVerticleTest {
           uploadExpiries.add(request);
           return Future.succeededFuture(new ExpiredHistory(0));
         });
-    bus.handle(RetentionContract.EXPIRE_ALERTS, _ -> Future.succeededFuture(new ExpiredHistory(0)));
+    bus.handle(
+        RetentionContract.EXPIRE_ALERTS,
+        request -> {
+          alertAgeMillis = request.ageMillis();
+          return Future.succeededFuture(new ExpiredHistory(0));
+        });
     bus.handle(
         RetentionContract.EXPIRE_PAGE,
         page -> {
@@ -199,14 +206,15 @@ class RetentionVerticleTest {
   }
 
   @Test
-  void onlyARequestedSweepRunsWhileTheClockIsInDoubt() {
+  void historyAgesByTheTrustedTime() {
+    var date = Instant.now();
+    var lag = Duration.ofDays(45);
     bus.handle(
-        CatalogClockContract.CHECK_CLOCK, _ -> Future.succeededFuture(new ClockVerdict("jumped")));
+        CatalogClockContract.CHECK_CLOCK,
+        _ -> Future.succeededFuture(new ClockVerdict(date, date.minus(lag), true, false)));
     deploy();
-    await().until(() -> job().state() == TaskState.WAITING);
-    assertThat(pages).isEmpty();
-    call(RetentionContract.START_SWEEP);
-    await().until(() -> !pages.isEmpty());
+
+    await().until(() -> alertAgeMillis >= RetentionPolicy.DEFAULT.alertsMillis() + lag.toMillis());
   }
 
   @Test

@@ -27,6 +27,8 @@ import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.contract.retention.RetentionRule;
+import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.format.ClusterKey;
@@ -104,7 +106,7 @@ class BackupVerticleIT {
         .doesNotContain("hunter2");
     sql("DELETE FROM access.app_user; INSERT INTO access.app_user VALUES ('later', '{}')");
 
-    var dryRun = client.request(BackupContract.RESTORE_BACKUP, new RestoreBackup(backup, true));
+    var dryRun = client.request(BackupContract.RESTORE_BACKUP, restoring(backup, true));
     assertThat(dryRun.tables()).contains(new TableRows("access.app_user", 2));
     assertThat(sql(USERS)).isEqualTo("later");
 
@@ -246,9 +248,7 @@ class BackupVerticleIT {
         .isGreaterThan(BackupContract.MAX_BACKUP_BYTES);
     assertThat(parts)
         .flatMap(part ->
-            client
-                .request(BackupContract.RESTORE_BACKUP, new RestoreBackup(part, true))
-                .changedPolicies())
+            client.request(BackupContract.RESTORE_BACKUP, restoring(part, true)).changedPolicies())
         .isEqualTo(IntStream.range(10, 30).mapToObj(n -> "retention/b" + n).toList());
   }
 
@@ -277,7 +277,7 @@ class BackupVerticleIT {
     var changes = recordExpiryChanges();
     sql(
         "INSERT INTO bucket (name, k, m, class, strategy) SELECT unnest('{own,plain,reused}'::text[]), 1, 1, 'standard', ''");
-    saveExpiryPolicy("retention", 1, "all");
+    saveExpiryPolicy("retention", RetentionPolicy.DEFAULT.auditMillis(), "all");
     saveExpiryPolicy("retention/own", 1, "saved");
     var backup = backup();
     sql("DELETE FROM policy");
@@ -307,6 +307,36 @@ class BackupVerticleIT {
     assertThat(changes.getFirst().auditMillis()).isEqualTo(tenYearsMillis);
   }
 
+  @Test
+  void expiryOfExistingDataReturnsOnlyIfItsRiskIsAccepted() throws Exception {
+    var changes = recordExpiryChanges();
+    sql(
+        """
+        INSERT INTO bucket (name, k, m, class, strategy) SELECT unnest('{own,plain}'::text[]), 1, 1, 'standard', '';
+        INSERT INTO object (bucket_id, key, version_id, size_bytes, etag, created, marker, null_version)
+        SELECT bucket_id, 'k' || n, gen_random_uuid(), 0, '', now(), false, true FROM bucket, generate_series(1, 2) n
+        """);
+    saveExpiryPolicy("retention", Duration.ofDays(2).toMillis(), "all");
+    saveExpiryPolicy("retention/own", 1, "old");
+    var backup = backup();
+    sql("DELETE FROM policy; DELETE FROM access.app_user WHERE name <> 'admin'");
+
+    assertRefused(backup, FailureCode.CONFLICT, "Rule old of bucket own covers 2 existing objects");
+    assertRefused(backup, FailureCode.CONFLICT, "audit entries for 2d instead of 400d");
+    assertThat(changes).isEmpty();
+
+    var disabling = new RestoreBackup(backup, false, true, AcceptedRisks.NONE);
+    assertThat(client.request(BackupContract.RESTORE_BACKUP, disabling).toString())
+        .contains("so it returns disabled");
+    assertThat(changes.getLast().auditMillis()).isEqualTo(RetentionPolicy.DEFAULT.auditMillis());
+    var accepting = new RestoreBackup(backup, false, false, AcceptedRisks.of(Risk.OBJECT_EXPIRY));
+    client.request(BackupContract.RESTORE_BACKUP, accepting);
+    assertThat(changes)
+        .map(BackupVerticleIT::describe)
+        .containsExactly(
+            "own [old=false]", "null [all=false]", "own [old=true]", "null [all=true]");
+  }
+
   private List<ChangeRetentionPolicy> recordExpiryChanges() {
     return client.create(() -> {
       var changes = new CopyOnWriteArrayList<ChangeRetentionPolicy>();
@@ -314,7 +344,7 @@ class BackupVerticleIT {
           .env()
           .bus()
           .handle(
-              RetentionContract.CHANGE_RETENTION_POLICY,
+              RetentionContract.RESTORE_RETENTION_POLICY,
               change -> {
                 changes.add(change);
                 return Future.succeededFuture(RetentionPolicy.DEFAULT);
@@ -331,7 +361,16 @@ class BackupVerticleIT {
   private void saveExpiryPolicy(String name, long auditMillis, String ruleId) throws SQLException {
     var rule =
         new RetentionRule(ruleId, true, "", HOUR_MILLIS, null, 0, false, null, null, null, false);
-    var policy = new RetentionPolicy(1, List.of(rule), 1, 1, auditMillis, 1, null);
+    var usual = RetentionPolicy.DEFAULT;
+    var policy =
+        new RetentionPolicy(
+            1,
+            List.of(rule),
+            usual.tasksMillis(),
+            usual.alertsMillis(),
+            auditMillis,
+            usual.metricsMillis(),
+            null);
     sql(
         "INSERT INTO policy (name, json, version) VALUES ('%s', '%s', 1)"
             .formatted(name, StoredPolicyCodec.encode(policy)));
@@ -446,7 +485,7 @@ class BackupVerticleIT {
 
     startAnalytics("new");
     ingest(sample(HOUR_MILLIS + 5, 20));
-    client.request(BackupContract.RESTORE_BACKUP, new RestoreBackup(backup, true));
+    client.request(BackupContract.RESTORE_BACKUP, restoring(backup, true));
     assertThat(history().count()).isEqualTo(1);
     for (int round = 0; round < 2; round++) {
       var summary = restore(backup);
@@ -564,12 +603,16 @@ class BackupVerticleIT {
     Files.writeString(data.resolve("key"), ClusterKey.generate(new SecureRandom()).revealHex());
   }
 
+  private static RestoreBackup restoring(String backup, boolean dryRun) {
+    return new RestoreBackup(backup, dryRun, false, AcceptedRisks.NONE);
+  }
+
   private String backup() {
     return client.request(BackupContract.CREATE_BACKUP, new CreateBackup("")).content();
   }
 
   private BackupSummary restore(String backup) {
-    return client.request(BackupContract.RESTORE_BACKUP, new RestoreBackup(backup, false));
+    return client.request(BackupContract.RESTORE_BACKUP, restoring(backup, false));
   }
 
   private void audit(String id, int minutesAgo) throws SQLException {

@@ -249,6 +249,51 @@ class BucketRestoreIT {
   }
 
   @Test
+  void expirySparesRestoredObjectsForAWeek() {
+    create("versioned-swept");
+    put("restored", "untouched");
+    var good = now();
+    delete("restored");
+    run(to(good));
+    var rule =
+        new RetentionRule("all", true, "", null, null, 0, false, null, null, Instant.EPOCH, false);
+    var preview = new ExpirePage(bucket, SweepPhase.CURRENT, null, 0, List.of(rule));
+
+    assertThat(catalog.call(RetentionContract.EXPIRE_PAGE, preview).items())
+        .extracting(RetentionContract.ExpiredItem::key)
+        .containsExactly("untouched");
+    catalog.sql(
+        "UPDATE bucket_restore SET started = started - interval '7 days', finished = finished - interval '7 days'"
+            + " WHERE bucket = 'versioned-swept'");
+    catalog.sql(
+        "UPDATE version SET committed = committed - interval '7 days' WHERE key = 'restored'");
+    catalog.sql("DELETE FROM trusted_clock");
+    assertThat(catalog.call(RetentionContract.EXPIRE_PAGE, preview).items()).hasSize(2);
+  }
+
+  @Test
+  void revivedBucketIsExemptFromTheGlobalRules() {
+    create("soft-exempt");
+    put("key");
+    var good = now();
+    delete("key");
+    catalog.call(CatalogContract.DELETE_BUCKET, new CatalogContract.DeleteBucket(bucket));
+    setGlobalRules(
+        new RetentionRule("all", true, "", 1_000L, null, 0, false, null, null, null, false));
+    try {
+      assertThat(run(to(good)).hasExpiry()).isFalse();
+    } finally {
+      setGlobalRules();
+    }
+  }
+
+  private static void setGlobalRules(RetentionRule... rules) {
+    catalog.call(
+        RetentionContract.CHANGE_RETENTION_POLICY,
+        new ChangeRetentionPolicy(null, null, List.of(rules), null, null, null, null, null));
+  }
+
+  @Test
   void pageEndsAmongTheVersionsOfOneKey() {
     create("versioned-deep");
     put("key");

@@ -52,6 +52,8 @@ class CatalogFenceIT {
           "CORRECT_TIMES",
           "CHECK_CLOCK",
           "LIST_NODE_ROWS",
+          // Downloads that have started continue.
+          "HOLD_DATA",
           // Origins must start before their journals can be read.
           "GET_CLUSTER",
           "LIST_ORIGIN_ROWS",

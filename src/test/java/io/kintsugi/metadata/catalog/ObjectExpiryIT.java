@@ -67,6 +67,12 @@ class ObjectExpiryIT {
     assertThat(BucketUsageAudit.countMismatches(catalog)).isZero();
   }
 
+  /// Without its row, the clock trusts the date. Nothing ticks it here.
+  @BeforeEach
+  void trustDate() {
+    catalog.sql("DELETE FROM trusted_clock");
+  }
+
   @BeforeEach
   void acquireLease() {
     session = catalog.openSession();
@@ -214,16 +220,64 @@ class ObjectExpiryIT {
         new RetentionRule(
             "r", true, "", Duration.ofDays(1).toMillis(), null, 0, false, null, null, null, false));
     catalog.sql("UPDATE clock_mark SET latest = now() + interval '10 days'");
-    catalog.call(CatalogClockContract.CORRECT_TIMES, new CorrectTimes());
+    catalog.call(CatalogClockContract.CORRECT_TIMES, new CorrectTimes(false));
     catalog.sql("UPDATE object SET created = now() WHERE key = 'during'");
 
     moveStoredTimesBack("10 days 1 minute");
     assertThat(sweep("lagging")).extracting(ExpiredItem::key).containsExactly("old");
-    catalog.call(CatalogClockContract.CORRECT_TIMES, new CorrectTimes());
+    catalog.call(CatalogClockContract.CORRECT_TIMES, new CorrectTimes(false));
     moveStoredTimesBack("23 hours");
     assertThat(sweep("lagging")).isEmpty();
     moveStoredTimesBack("2 hours");
     assertThat(sweep("lagging")).extracting(ExpiredItem::key).containsExactly("during");
+  }
+
+  @Test
+  void jumpOfTheDateExpiresOnlyWhatHasAgedSinceUntilItIsConfirmed() {
+    createVersioned("jumped");
+    List.of("after", "before", "before", "dated")
+        .forEach(key -> catalog.put(session, "jumped", key));
+    var info = CatalogFixture.info(0, "");
+    catalog.call(
+        CatalogMultipartContract.CREATE_UPLOAD,
+        new CatalogMultipartContract.CreateUpload("jumped", "upload", info));
+    catalog.sql("UPDATE upload SET created = now() - interval '45 days' WHERE key = 'upload'");
+    catalog.sql("UPDATE object SET created = now() - interval '45 days' WHERE key = 'before'");
+    catalog.sql("UPDATE object SET created = now() - interval '2 days' WHERE key = 'after'");
+    catalog.sql("UPDATE object SET created = now() WHERE key = 'dated'");
+    catalog.sql(
+        "INSERT INTO trusted_clock (shown, trusted, steady_since)"
+            + " VALUES (now(), now() - interval '45 days', now() - interval '3 days')");
+    long day = Duration.ofDays(1).toMillis();
+    var yesterday = Instant.now().minusMillis(day);
+    setRules(
+        "jumped",
+        new RetentionRule("age", true, "", day, day, 0, false, day, null, null, false),
+        new RetentionRule("at", true, "dated", null, null, 0, false, null, null, yesterday, false));
+
+    assertThat(sweep("jumped")).extracting(ExpiredItem::key).containsExactly("after");
+    catalog.call(CatalogClockContract.TRUST_DATE, new CatalogClockContract.TrustDate());
+    assertThat(sweep("jumped")).extracting(ExpiredItem::key).contains("before", "dated", "upload");
+  }
+
+  @Test
+  void whatARestoredRuleRemovesIsRetainedUntilTheRuleIsChanged() {
+    catalog.createBucket("from-backup");
+    var retained =
+        "SELECT count(*) FROM retained_version JOIN bucket USING (bucket_id) WHERE name = 'from-backup'";
+    catalog.call(
+        RetentionContract.RESTORE_RETENTION_POLICY,
+        ChangeRetentionPolicy.ofBucket("from-backup", List.of(expiring("a"))));
+    setRules("from-backup", expiring("a"), expiring("b"));
+    catalog.put(session, "from-backup", "a1");
+    assertThat(sweep("from-backup")).hasSize(1);
+    assertThat(catalog.sql(retained)).isOne();
+
+    setRules("from-backup");
+    setRules("from-backup", expiring("a"));
+    catalog.put(session, "from-backup", "a2");
+    assertThat(sweep("from-backup")).hasSize(1);
+    assertThat(catalog.sql(retained)).isOne();
   }
 
   /// Has the effect of a step forward.

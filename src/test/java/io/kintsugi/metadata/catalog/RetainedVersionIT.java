@@ -5,6 +5,7 @@ import static io.kintsugi.contract.catalog.CatalogContract.DELETE_BUCKET;
 import static io.kintsugi.contract.catalog.CatalogContract.DELETE_OBJECTS;
 import static io.kintsugi.contract.catalog.CatalogContract.GET_BUCKET;
 import static io.kintsugi.contract.catalog.CatalogContract.UPDATE_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogGcContract.HOLD_DATA;
 import static io.kintsugi.contract.catalog.CatalogGcContract.RETIRE_SEGMENTS;
 import static io.kintsugi.contract.catalog.CatalogLeaseContract.ACQUIRE_LEASE;
 import static io.kintsugi.contract.catalog.CatalogLeaseContract.GC_LEASE;
@@ -17,6 +18,7 @@ import io.kintsugi.common.journal.StoredPolicyCodec;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
+import io.kintsugi.contract.catalog.CatalogClockContract;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
@@ -28,6 +30,7 @@ import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogGcContract.GetGarbageStats;
+import io.kintsugi.contract.catalog.CatalogGcContract.HoldData;
 import io.kintsugi.contract.catalog.CatalogGcContract.RetireSegments;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.CreateHealRequest;
@@ -231,8 +234,53 @@ class RetainedVersionIT {
         .isEqualTo(FailureCode.PRECONDITION_FAILED);
     assertThat(share(copying(source, WritePrecondition.NONE)).outcome())
         .isEqualTo(ShareOutcome.SOURCE_GONE);
+  }
+
+  @Test
+  void runningReadKeepsItsDataUntilEveryHoldIsReleasedOrHasExpired() {
+    setPeriod(0);
+    var owner = put("k");
+    var source = current();
+    var runningRead = source.lookupOf(ByteRange.ALL);
+    var released = "1".repeat(32);
+    catalog.call(HOLD_DATA, new HoldData(released, List.of(owner), List.of()));
+    catalog.call(HOLD_DATA, new HoldData("2".repeat(32), List.of(owner), List.of()));
+    delete("k", null);
+    catalog.call(DELETE_BUCKET, new DeleteBucket(bucket));
+    catalog.sql("UPDATE segment SET deleted_at = 'epoch' WHERE owner_id = '" + owner + "'");
+
+    catalog.call(HOLD_DATA, new HoldData(released, List.of(), List.of(owner)));
+    collect();
+    assertThat(catalog.call(CatalogContract.FIND_OBJECT, runningRead).segments())
+        .isEqualTo(source.segments());
+
+    catalog.call(CatalogClockContract.CORRECT_TIMES, new CatalogClockContract.CorrectTimes(false));
+    catalog.sql("UPDATE trusted_clock SET run_millis = run_millis + 3600000");
+    collect();
     assertThat(catalog.expectFailure(CatalogContract.FIND_OBJECT, runningRead).code())
         .isEqualTo(FailureCode.NOT_FOUND);
+  }
+
+  @Test
+  void heldGarbageStaysChargedOnlyBeyondTheQuota() {
+    setPeriod(0);
+    var owner = put("k");
+    var holder = "3".repeat(32);
+    catalog.call(HOLD_DATA, new HoldData(holder, List.of(owner), List.of()));
+    delete("k", null);
+    catalog.sql("UPDATE version SET size_bytes = 100 << 20 WHERE version_id = '" + owner + "'");
+    var charged = "SELECT count(*) FROM quota_garbage WHERE bytes = 100 << 20";
+
+    setQuota("quota_bytes = 100 << 20");
+    collect();
+    assertThat(catalog.sql(charged)).isZero();
+    setQuota("quota_bytes = 50 << 20");
+    collect();
+    collect();
+    assertThat(catalog.sql(charged)).isOne();
+    catalog.call(HOLD_DATA, new HoldData(holder, List.of(), List.of(owner)));
+    collect();
+    assertThat(catalog.sql(charged)).isZero();
   }
 
   @Test

@@ -108,7 +108,7 @@ class DegradedStatusAlertTest {
       stub(call, new SubsystemStatus("", RunState.IDLE, AT, null));
     }
     stub(RuntimeSettingsContract.GET_POLICIES, RestBusStubs.policies(RunState.RUNNING));
-    stub(MemberContract.GET_NODE, node(null, new HostCondition(100 * GIB, false, null)));
+    stub(MemberContract.GET_NODE, node(null, new HostCondition(100 * GIB, false, false, null)));
     stub(CatalogOriginContract.GET_CLUSTER, new Cluster("c".repeat(32), AT, false, null));
     stub(OriginContract.LIST_ORIGINS, origins(HealthStatus.HEALTHY, MarkerState.OURS, null));
     stub(OriginFileReadContract.LIST_FILE_ORIGINS, new Origins(List.of()));
@@ -243,10 +243,15 @@ class DegradedStatusAlertTest {
     var now = Instant.now();
     var soon = now.plus(Duration.ofDays(3));
     var nodeInfo = MemberContract.GET_NODE;
-    assertRaises(nodeInfo, node(null, new HostCondition(GIB, false, null)), "DataDirectoryFilling");
-    assertRaises(nodeInfo, node(null, new HostCondition(null, true, null)), "ClockSuspect");
     assertRaises(
-        nodeInfo, node(null, new HostCondition(null, null, soon)), "DatabaseCertificateExpiring");
+        nodeInfo, node(null, new HostCondition(GIB, false, false, null)), "DataDirectoryFilling");
+    assertRaises(nodeInfo, node(null, new HostCondition(null, true, false, null)), "ClockSuspect");
+    assertRaises(
+        nodeInfo, node(null, new HostCondition(null, false, true, null)), "DateUnconfirmed");
+    assertRaises(
+        nodeInfo,
+        node(null, new HostCondition(null, null, false, soon)),
+        "DatabaseCertificateExpiring");
     assertRaises(
         OriginContract.LIST_ORIGINS,
         new Origins(List.of(origin("a", HealthStatus.HEALTHY, MarkerState.OURS, null, 5_000))),

@@ -64,7 +64,7 @@ class MemberVerticleTest {
     var client = TestBusClient.deploy(vertx);
     bus.handle(
         CatalogClockContract.CHECK_CLOCK,
-        _ -> Future.succeededFuture(new ClockVerdict(null, true)));
+        _ -> Future.succeededFuture(new ClockVerdict(created, created, true, true)));
     var monitor = new HostConditionMonitor(vertx, client.env(), dataDir, null);
     client.create(() -> {
       monitor.start();
@@ -74,6 +74,7 @@ class MemberVerticleTest {
     await().until(() -> client.create(monitor::latest).freeBytes() != null);
     assertThat(monitor.latest().freeBytes()).isPositive();
     assertThat(monitor.latest().clockSuspect()).isTrue();
+    assertThat(monitor.latest().dateUnconfirmed()).isTrue();
   }
 
   @Test

@@ -26,7 +26,7 @@ public final class VersionAttributes {
 
   public static final String RETENTION_PREFIX = LOCK_PREFIX + "retention-";
   static final String RETENTION_MODE = RETENTION_PREFIX + "mode";
-  static final String RETAIN_UNTIL = RETENTION_PREFIX + "until";
+  public static final String RETAIN_UNTIL = RETENTION_PREFIX + "until";
 
   /// `ON` or `OFF`.
   public static final String LEGAL_HOLD = LOCK_PREFIX + "legal-hold";

@@ -9,6 +9,7 @@ import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.retention.RetentionPolicyRepository;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 
@@ -46,7 +47,8 @@ public final class DeletedBuckets {
         .compose(rows ->
             rows.iterator().next().getValue(0) == null
                 ? Future.failedFuture(CatalogErrors.bucketNotFound(name))
-                : ChangeSequencer.appendOne(tx, ChangeKind.BUCKET_REVIVED, change));
+                : RetentionPolicyRepository.exemptFromGlobalRules(tx, name))
+        .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.BUCKET_REVIVED, change));
   }
 
   /// Forgets the predecessor of a new bucket, unless it retains versions.

@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.catalog.cluster;
 
+import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.IGNORE_FENCE;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
@@ -29,6 +30,11 @@ public final class CatalogClusterHandlers {
     var clock = new ClockRepository(databases.general(), dispatcher.env());
     dispatcher.handle(CatalogClockContract.CORRECT_TIMES, IGNORE_FENCE, clock::correct);
     dispatcher.handle(CatalogClockContract.CHECK_CLOCK, IGNORE_FENCE, clock::check);
+    dispatcher.handle(CatalogClockContract.TRUST_DATE, JOURNAL_SYNC, clock::trustDate);
+    dispatcher.handle(
+        CatalogClockContract.COUNT_ENDING_LOCKS,
+        CHECK_FENCE,
+        _ -> ClockRepository.countEndingLocks(databases.counts()));
     var tls = new TlsIdentityRepository(databases.general());
     dispatcher.handle(CatalogTlsContract.GET_TLS_IDENTITY, IGNORE_FENCE, tls::get);
     dispatcher.handle(CatalogTlsContract.SAVE_TLS_IDENTITY, JOURNAL_SYNC, tls::save);

@@ -3,8 +3,12 @@ package io.kintsugi.metadata.catalog.cluster;
 import io.kintsugi.contract.catalog.CatalogClockContract.CheckClock;
 import io.kintsugi.contract.catalog.CatalogClockContract.ClockVerdict;
 import io.kintsugi.contract.catalog.CatalogClockContract.CorrectTimes;
+import io.kintsugi.contract.catalog.CatalogClockContract.EndingLocks;
+import io.kintsugi.contract.catalog.CatalogClockContract.TrustDate;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
@@ -12,46 +16,62 @@ import io.kintsugi.metadata.catalog.db.Database;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Notices steps of PostgreSQL's clock by remembering the latest time that it has shown.
+/// Ticks the [TrustedClock], reports and confirms the date, and repairs what a step back leaves.
 ///
 /// After a step back, stored times lie in the future and would postpone work for as long as the
 /// step. Deadlines are shortened at once, which at worst repeats work. The times of events are
 /// rewritten only when the clock has stayed behind for an hour: it may just not have been set yet,
 /// and setting it would then end every grace period.
-///
-/// A long step forward looks the same as a long downtime. Both suspend expiry for a day, in which a
-/// wrong clock can be corrected.
 final class ClockRepository {
   private static final Logger LOG = LoggerFactory.getLogger(ClockRepository.class);
   private static final Duration SETTLING_TIME = Duration.ofHours(1);
-  private static final Duration MAX_NODE_LEAD = Duration.ofHours(1);
   private static final Duration MAX_SKEW = Duration.ofMinutes(1);
   private static final int BATCH_SIZE = 20_000;
 
-  /// The gap is long, so that a machine that runs only once a month still expires data.
-  private static final String DOUBTFUL_UNTIL =
-      "CASE WHEN now() > latest + interval '60 days' THEN now() + interval '1 day'"
-          + " ELSE doubtful_until END";
+  /// Below this, a rebuild loses less trusted time than the allowance for downtime makes up for.
+  private static final String CHECKPOINT_AGE = "5 minutes";
+
+  private static final String IDLE_CHECKPOINT_AGE = "1 day";
+  private static final String CHECKPOINT = "SELECT checkpoint_clock($1::text::interval)";
+
+  /// Without rules and locks, only the expiry of history waits, which is not urgent.
+  private static final String CHECK =
+      """
+      SELECT now(), trusted, CASE WHEN trusted > now() - interval '1 hour' THEN false
+               ELSE trusted < now() - interval '30 days'
+                 OR EXISTS (SELECT FROM policy WHERE rules_digest IS NOT NULL)
+                 OR EXISTS (SELECT FROM bucket_document WHERE kind = 'object-lock') END,
+             latest > now() + interval '1 minute'
+        FROM clock_mark, trusted_time
+      """;
+
+  /// Compares the dates as ISO 8601 text, because not every stored one is a valid timestamp.
+  private static final String COUNT_ENDING_LOCKS =
+      """
+      SELECT count(*) FROM version
+       WHERE bucket_id IN (SELECT bucket_id FROM bucket JOIN bucket_document ON bucket = name
+                            WHERE kind = 'object-lock')
+         AND deleted_seq IS NULL AND attributes ->> $1::text COLLATE "C"
+             BETWEEN (SELECT utc_minute(trusted_now())) AND (SELECT utc_minute(now()) || '~')
+      """;
 
   /// Segments reveal the times that a rebuild has restored. An advance that a crash undoes is
   /// repeated, and any later durable commit makes it durable too.
   private static final String ADVANCE =
       """
-      UPDATE clock_mark SET doubtful_until = %s,
-             latest = greatest(latest, now(), (SELECT max(created) FROM segment WHERE live))
+      UPDATE clock_mark
+         SET latest = greatest(latest, now(), (SELECT max(created) FROM segment WHERE live))
       RETURNING latest, latest > clock_timestamp() + interval '1 minute', %s
       """
-          .formatted(DOUBTFUL_UNTIL, Database.asyncCommitIf("true"));
+          .formatted(Database.asyncCommitIf("true"));
 
-  private static final String RESET =
-      "UPDATE clock_mark SET latest = now(), doubtful_until = '-infinity'";
+  private static final String RESET = "UPDATE clock_mark SET latest = now()";
 
   /// Each deadline is cut to about the longest that its owner sets, so that a live owner renews it
   /// in time.
@@ -100,6 +120,7 @@ final class ClockRepository {
 
   private final Database db;
   private final RuntimeEnvironment env;
+  private final TrustedClock trustedClock;
 
   /// The monotonic time at which the clock was first found behind, or null if it is not.
   private @Nullable Instant behindSince;
@@ -107,6 +128,7 @@ final class ClockRepository {
   ClockRepository(Database db, RuntimeEnvironment env) {
     this.db = db;
     this.env = env;
+    trustedClock = new TrustedClock(db, env);
   }
 
   private static String shorten(String table, String column, String limit, String condition) {
@@ -131,9 +153,16 @@ final class ClockRepository {
         .formatted(table, condition, BATCH_SIZE);
   }
 
+  /// A tick that fails, as in a damaged database, must not keep leases from being shortened.
+  Future<EmptyResponse> correct(CorrectTimes request) {
+    var age = request.idle() ? IDLE_CHECKPOINT_AGE : CHECKPOINT_AGE;
+    var ticked = trustedClock.tick().compose(_ -> db.query(CHECKPOINT, age));
+    return Future.join(ticked, correctFutureTimes()).map(new EmptyResponse());
+  }
+
   /// Corrects one batch of each kind of time. The mark stays ahead until none is left, so the work
   /// continues with the next call, also after a crash.
-  Future<EmptyResponse> correct(CorrectTimes request) {
+  private Future<?> correctFutureTimes() {
     return runAll(ClockLags.TRACK)
         .compose(_ -> db.query(ADVANCE))
         .compose(rows -> {
@@ -151,8 +180,7 @@ final class ClockRepository {
           boolean settled = !now.isBefore(behindSince.plus(SETTLING_TIME));
           return runAll(SHORTEN_DEADLINES)
               .compose(_ -> settled ? rewriteEvents() : Future.succeededFuture());
-        })
-        .map(new EmptyResponse());
+        });
   }
 
   private Future<Void> rewriteEvents() {
@@ -170,33 +198,43 @@ final class ClockRepository {
   }
 
   Future<ClockVerdict> check(CheckClock request) {
-    return db.query(
-            "SELECT now(), greatest(now(), "
-                + DOUBTFUL_UNTIL
-                + "), latest > now() + interval '1 minute' FROM clock_mark")
+    return db.query(CHECK)
         .map(rows -> {
           var row = rows.iterator().next();
-          var databaseTime = row.getOffsetDateTime(0).toInstant();
-          var doubt = findDoubt(databaseTime, row.getOffsetDateTime(1).toInstant());
-          var skew = Duration.between(databaseTime, env.clock().instant()).abs();
-          boolean wentBack = row.getBoolean(2);
-          return new ClockVerdict(doubt, doubt != null || wentBack || skew.compareTo(MAX_SKEW) > 0);
+          var date = row.getOffsetDateTime(0).toInstant();
+          var skew = Duration.between(date, env.clock().instant()).abs();
+          boolean wentBack = row.getBoolean(3);
+          return new ClockVerdict(
+              date,
+              row.getOffsetDateTime(1).toInstant(),
+              row.getBoolean(2),
+              wentBack || skew.compareTo(MAX_SKEW) > 0);
         })
-        // The database may be back by the time that the caller deletes.
+        // Callers must be able to tell this from the absence of a catalog.
         .recover(cause ->
-            KintsugiException.from(cause).is(FailureCode.UNAVAILABLE)
-                ? Future.succeededFuture(
-                    new ClockVerdict("The clock cannot be checked without the database", null))
-                : Future.failedFuture(cause));
+            Future.failedFuture(
+                KintsugiException.from(cause).is(FailureCode.UNAVAILABLE)
+                    ? KintsugiException.unavailable(
+                            "The clock cannot be checked without the database",
+                            FailureReason.CATALOG)
+                        .withCause(cause)
+                    : cause));
   }
 
-  private @Nullable String findDoubt(Instant databaseTime, Instant doubtfulUntil) {
-    if (doubtfulUntil.isAfter(databaseTime)) {
-      return "The clock jumped forward or the store was off for months; nothing expires before "
-          + doubtfulUntil.truncatedTo(ChronoUnit.SECONDS);
-    }
-    return env.clock().instant().isAfter(databaseTime.plus(MAX_NODE_LEAD))
-        ? "The node's clock is ahead of the database's; nothing expires until they agree"
-        : null;
+  static Future<EndingLocks> countEndingLocks(Database counts) {
+    return counts
+        .query(COUNT_ENDING_LOCKS, VersionAttributes.RETAIN_UNTIL)
+        .map(rows -> new EndingLocks(rows.iterator().next().getLong(0)));
+  }
+
+  Future<ClockVerdict> trustDate(TrustDate request) {
+    return trustedClock
+        .tick()
+        .compose(_ ->
+            db.inTransaction(tx ->
+                Database.run(tx, "UPDATE trusted_clock SET trusted = shown")
+                    .compose(_ -> Database.run(tx, CHECKPOINT, "0"))))
+        .compose(_ -> check(new CheckClock()))
+        .onSuccess(clock -> LOG.warn("Date confirmed date={}", clock.date()));
   }
 }

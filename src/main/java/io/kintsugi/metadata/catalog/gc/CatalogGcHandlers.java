@@ -1,6 +1,7 @@
 package io.kintsugi.metadata.catalog.gc;
 
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
+import static io.kintsugi.metadata.catalog.dispatch.FenceMode.IGNORE_FENCE;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 
@@ -36,6 +37,11 @@ public final class CatalogGcHandlers {
         // A failed purge is logged, and must not hold up other garbage.
         request ->
             purger.purgeDue().otherwise(false).compose(more -> garbage.retire(request, more)));
+    // Downloads continue while the catalog is fenced.
+    dispatcher.handle(
+        CatalogGcContract.HOLD_DATA,
+        IGNORE_FENCE,
+        request -> ReadHoldRepository.update(databases.general(), request));
     // Data may be removed from an origin only after its deletion has been journaled.
     dispatcher.handle(CatalogGcContract.LIST_GARBAGE_SHARDS, JOURNAL_SYNC, garbage::list);
     dispatcher.handle(CatalogGcContract.CONFIRM_DELETED, CHECK_FENCE, garbage::confirmDeleted);

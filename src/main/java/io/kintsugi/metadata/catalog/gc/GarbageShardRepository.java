@@ -35,7 +35,7 @@ import java.util.function.LongSupplier;
 public final class GarbageShardRepository {
   private static final int MAX_PAGE_SIZE = 1000;
 
-  /// Long enough for a read that has just looked up an object to open its shards.
+  /// Long enough for a read that has just looked up an object to hold its data.
   private static final long URGENT_GRACE_MILLIS = 5_000;
 
   /// How long removed delete markers and aborted uploads keep their rows, which no quota counts.
@@ -44,9 +44,10 @@ public final class GarbageShardRepository {
   private static final String LOCK_RETIRABLE =
       """
       SELECT write_id FROM segment
-       WHERE NOT live AND NOT retired AND deleted_at <= now() - $1 * interval '1 ms'
+       WHERE NOT live AND NOT retired AND deleted_at <= now() - $1 * interval '1 ms' AND NOT %s
        ORDER BY deleted_at LIMIT $2 FOR UPDATE SKIP LOCKED
-      """;
+      """
+          .formatted(ReadHoldRepository.IS_HELD);
 
   private static final String RETIRE =
       """
@@ -153,6 +154,7 @@ public final class GarbageShardRepository {
   public Future<SegmentsRetired> retire(RetireSegments request, boolean moreToPurge) {
     requireMax(request.max());
     return db.inTransaction(WriteSessionRepository::closeAndLogExpired)
+        .compose(_ -> ReadHoldRepository.dropExpired(db))
         .compose(_ -> db.inTransaction(tx -> purgeObsoleteOrigins(tx)))
         .compose(_ ->
             db.inTransaction(tx ->

@@ -11,7 +11,8 @@ import io.vertx.sqlclient.SqlConnection;
 public final class TaskHistoryPurger {
   private static final int MAX_PAGE_SIZE = 5000;
 
-  private static final String IS_EXPIRED = " <= now() - $2::bigint * interval '1 millisecond'";
+  private static final String IS_EXPIRED =
+      " <= (SELECT trusted_now()) - $2::bigint * interval '1 millisecond'";
 
   private static final String DROP_REQUESTS =
       "DELETE FROM heal_request WHERE request_id IN (SELECT request_id FROM heal_request"
@@ -56,7 +57,7 @@ public final class TaskHistoryPurger {
 
   private static final String COUNT =
       """
-      WITH cutoff AS (SELECT now() - $1::bigint * interval '1 millisecond' AS at)
+      WITH cutoff AS (SELECT trusted_now() - $1::bigint * interval '1 millisecond' AS at)
       SELECT (SELECT count(*) FROM heal_request WHERE ended <= at)
            + (SELECT count(*) FROM heal_task t WHERE state = 'done' AND completed <= cutoff.at
                  AND NOT EXISTS (SELECT FROM heal_request_task rt JOIN heal_request r USING (request_id)

@@ -20,6 +20,7 @@ import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.AttributesSet;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
+import io.kintsugi.metadata.catalog.cluster.TrustedTime;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
@@ -45,7 +46,7 @@ final class KeptVersionRepository {
   private static final String SELECT =
       """
       SELECT bucket_label(b) AS bucket, v.bucket_id, v.key, v.version_id, v.size_bytes, v.etag,
-             v.marker, v.null_version, v.created, v.attributes, v.deleted_seq, now() %s
+             v.marker, v.null_version, v.created, v.attributes, v.deleted_seq, (SELECT trusted_now()) %s
         FROM version v JOIN bucket b USING (bucket_id)
       """;
 
@@ -70,12 +71,10 @@ final class KeptVersionRepository {
 
   private final Database db;
   private final RuntimeEnvironment env;
-  private final ObjectLockClock lockClock;
 
   KeptVersionRepository(Database db, RuntimeEnvironment env) {
     this.db = db;
     this.env = env;
-    lockClock = new ObjectLockClock(env.clock(), env::nanos);
   }
 
   Future<EmptyResponse> keep(KeepVersion request) {
@@ -177,7 +176,7 @@ final class KeptVersionRepository {
   }
 
   private boolean isLocked(Row row, boolean complianceOnly) {
-    var now = lockClock.now(row.getOffsetDateTime("now").toInstant());
+    var now = TrustedTime.nowOf(row, env.clock().instant());
     return complianceOnly
         ? ObjectLockDecision.bindingRetention(attributesOf(row), now, true) != null
         : ObjectLockDecision.preventsDeletion(attributesOf(row), now, false);

@@ -13,6 +13,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.metadata.catalog.changelog.BucketUsageCounters;
+import io.kintsugi.metadata.catalog.cluster.TrustedTime;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.RequestBatcher;
@@ -60,7 +61,8 @@ public final class ObjectDeleter {
   /// Omits tags and ACLs, which can have 32 KiB for each version.
   private static final String FIND_ATTRIBUTES =
       """
-      SELECT version_id, jsonb_object_agg(a.key, a.value) FROM version, jsonb_each(attributes) a
+      SELECT version_id, jsonb_object_agg(a.key, a.value), (SELECT trusted_now())
+        FROM version, jsonb_each(attributes) a
        WHERE version_id = ANY($1::uuid[]) AND (starts_with(a.key, '%s') OR a.key = '%s')
        GROUP BY version_id
       """
@@ -117,7 +119,6 @@ public final class ObjectDeleter {
   private final Database db;
   private final RuntimeEnvironment env;
   private final Requester requester;
-  private final ObjectLockClock lockClock;
   private final MetadataRateLimiter markerRate;
   private final RequestBatcher<QueuedKey, DeletedKey> batcher =
       new RequestBatcher<>(this::runBatch);
@@ -139,7 +140,6 @@ public final class ObjectDeleter {
     this.requester = requester;
     this.db = db;
     this.env = env;
-    lockClock = new ObjectLockClock(env.clock(), env::nanos);
     markerRate = new MetadataRateLimiter(db, env);
   }
 
@@ -260,7 +260,7 @@ public final class ObjectDeleter {
               plan.addNoncurrent(row.getString("key"), version);
             }
           }
-          return loadLocks(tx, bucket, request, plan)
+          return loadLocks(tx, request, plan)
               .map(_ -> {
                 request.keys().forEach(plan::delete);
                 return plan;
@@ -287,17 +287,17 @@ public final class ObjectDeleter {
   }
 
   /// Does not rely on the bucket's Object Lock setting, which was read before the keys were locked.
-  private Future<?> loadLocks(
-      SqlConnection tx, LockedBucket bucket, DeleteObjects request, DeletePlan plan) {
+  private Future<?> loadLocks(SqlConnection tx, DeleteObjects request, DeletePlan plan) {
     if (request.keys().stream().allMatch(key -> key.versionId() == null)) {
       return Future.succeededFuture();
     }
-    var lockTime = lockClock.now(bucket.databaseTime());
     return Database.run(tx, FIND_ATTRIBUTES, (Object) plan.knownVersions())
         .map(rows -> {
           rows.forEach(row ->
               plan.setAttributes(
-                  row.getUUID(0), ObjectRowMapper.toStringMap(row.getJsonObject(1)), lockTime));
+                  row.getUUID(0),
+                  ObjectRowMapper.toStringMap(row.getJsonObject(1)),
+                  TrustedTime.nowOf(row, env.clock().instant())));
           return rows;
         });
   }

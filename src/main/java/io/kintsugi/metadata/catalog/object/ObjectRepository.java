@@ -47,8 +47,17 @@ public final class ObjectRepository {
   private static final String FIND_BY_IMPORTED_ID =
       FIND_BY_ID.replace("v.version_id = $3", ObjectRowMapper.IMPORTED_ID + " = $3");
 
+  /// Finds data until it is collected, even if its version and its bucket have been deleted.
   private static final String FIND_OWNER =
-      FIND_BY_ID.replace("v.deleted_seq IS NULL", "holds_data(v)");
+      """
+      SELECT b.bucket_id, b.versioning, %s FROM (SELECT) always
+        LEFT JOIN version v ON v.version_id = $2 AND v.key = $1 AND (holds_data(v) OR EXISTS (
+          SELECT FROM segment WHERE write_id = $2 AND NOT retired AND NOT restriped
+          UNION ALL
+          SELECT FROM segment WHERE owner_id = $2 AND owner_id <> write_id AND NOT retired AND NOT restriped))
+        LEFT JOIN bucket b ON b.bucket_id = v.bucket_id
+      """
+          .formatted(ObjectRowMapper.VERSION_COLUMNS);
 
   private static final String FIND_KEPT =
       FIND_BY_ID.replace(
@@ -99,7 +108,7 @@ public final class ObjectRepository {
     var key = request.key();
     var dataId = request.dataId();
     if (dataId != null) {
-      return db.query(FIND_OWNER, bucket, key, SqlIds.uuid(dataId))
+      return db.query(FIND_OWNER, key, SqlIds.uuid(dataId))
           .compose(rows -> toEntry(request, requireVersion(rows, bucket, key, dataId), null));
     }
     if (request.versionId() == null && SqlIds.isStorable(bucket) && SqlIds.isStorable(key)) {

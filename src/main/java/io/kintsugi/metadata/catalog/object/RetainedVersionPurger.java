@@ -9,6 +9,7 @@ import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.VersionsPurged;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
+import io.kintsugi.metadata.catalog.cluster.TrustedClock;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
@@ -20,14 +21,12 @@ import io.vertx.sqlclient.SqlConnection;
 import java.time.Duration;
 import java.time.ZoneOffset;
 import java.util.Iterator;
-import java.util.UUID;
 import java.util.function.Function;
-import org.jspecify.annotations.Nullable;
 
 /// Purges retained versions, on request or when their period has ended, oldest first.
 ///
-/// A period has ended once both PostgreSQL's clock and `run_clock` say so. The latter adds up the
-/// monotonic time between two GC passes of one process, so no change of the date can advance it.
+/// A period has ended once both PostgreSQL's clock and `run_clock` say so. The latter is the
+/// history of the [TrustedClock]'s run time, so no change of the date can advance it.
 ///
 /// A request is recorded with its first page. If its caller stops, GC passes purge the rest.
 public final class RetainedVersionPurger {
@@ -37,10 +36,9 @@ public final class RetainedVersionPurger {
   /// all.
   private static final Duration REQUEST_PAUSE = Duration.ofSeconds(10);
 
-  /// Writes nothing unless something is retained.
-  private static final String ADVANCE_CLOCK =
-      "SELECT advance_run_clock($1, $2) WHERE EXISTS (SELECT FROM bucket_usage WHERE"
-          + " retained_versions > 0) OR EXISTS (SELECT FROM bucket WHERE deleted_seq IS NOT NULL)";
+  private static final String FIND_RETAINED =
+      "SELECT WHERE EXISTS (SELECT FROM bucket_usage WHERE retained_versions > 0)"
+          + " OR EXISTS (SELECT FROM bucket WHERE deleted_seq IS NOT NULL)";
 
   /// Selects the ended periods and, if `$2`, the unfinished requests of all buckets, or of `$1`.
   /// Undoable versions have a period of their own, and `undoable` lists the values to purge.
@@ -108,13 +106,14 @@ public final class RetainedVersionPurger {
 
   private final Database db;
   private final RuntimeEnvironment env;
-  private @Nullable UUID tickId;
+  private final TrustedClock clock;
   private long tickNanos;
   private long resumeNanos;
 
   public RetainedVersionPurger(Database db, RuntimeEnvironment env) {
     this.db = db;
     this.env = env;
+    clock = new TrustedClock(db, env);
     resumeNanos = env.nanos();
   }
 
@@ -140,16 +139,15 @@ public final class RetainedVersionPurger {
 
   /// Advances the clock and purges a page of each bucket that is due. Returns whether more may be.
   public Future<Boolean> purgeDue() {
-    return db.query(ADVANCE_CLOCK, tickId, (env.nanos() - tickNanos) / 1_000_000)
-        .compose(ticks -> {
-          if (ticks.size() == 0) {
-            return Future.succeededFuture(false);
-          }
-          tickId = ticks.iterator().next().getUUID(0);
-          tickNanos = env.nanos();
-          return db.query(FIND_DUE, null, resumesRequests())
-              .compose(due -> purgeEach(due.iterator(), false));
-        });
+    return db.query(FIND_RETAINED)
+        .compose(retained ->
+            retained.size() == 0
+                ? Future.succeededFuture(false)
+                : clock
+                    .tick()
+                    .onSuccess(_ -> tickNanos = env.nanos())
+                    .compose(_ -> db.query(FIND_DUE, null, resumesRequests()))
+                    .compose(due -> purgeEach(due.iterator(), false)));
   }
 
   private boolean resumesRequests() {

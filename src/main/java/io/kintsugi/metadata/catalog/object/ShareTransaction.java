@@ -20,6 +20,7 @@ import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.VersionShared;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer.NewVersion;
+import io.kintsugi.metadata.catalog.cluster.TrustedTime;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
@@ -48,7 +49,7 @@ public final class ShareTransaction {
   private static final String FIND_SOURCES =
       """
       SELECT %s, o.version_id AS owner_id,
-             bound_headers(o.headers, o.seq, b.former_names) ->> $4::text AS data_key
+             bound_headers(o.headers, o.seq, b.former_names) ->> $4::text AS data_key, (SELECT trusted_now())
         FROM bucket b, version v, LATERAL (
           SELECT * FROM version d
            WHERE d.version_id = coalesce(v.data_id, v.version_id) AND holds_data(d) OFFSET 0) o
@@ -205,16 +206,19 @@ public final class ShareTransaction {
         headers,
         info.metadata(),
         ObjectRowMapper.truncateToMicros(env.clock().instant()),
-        given == null ? restoredAttributes(bucket, stored.attributes()) : given.attributes());
+        given == null
+            ? restoredAttributes(bucket, source, stored.attributes())
+            : given.attributes());
   }
 
   /// Omits the ACL, which an attacker may have set, and a retention that has ended.
-  private static Map<String, String> restoredAttributes(
-      LockedBucket bucket, Map<String, String> stored) {
+  private Map<String, String> restoredAttributes(
+      LockedBucket bucket, Row source, Map<String, String> stored) {
     var kept = new ArrayList<>(List.of(VersionAttributes.OWNER, VersionAttributes.TAG_PREFIX));
     if (bucket.objectLock() != null) {
       var retention = ObjectRetention.fromAttributes(stored);
-      boolean binding = retention != null && retention.until().isAfter(bucket.databaseTime());
+      var now = TrustedTime.nowOf(source, env.clock().instant());
+      boolean binding = retention != null && retention.until().isAfter(now);
       kept.add(binding ? VersionAttributes.LOCK_PREFIX : VersionAttributes.LEGAL_HOLD);
     }
     return VersionAttributes.select(stored, kept);

@@ -14,6 +14,7 @@ import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.AttributeEvent;
 import io.kintsugi.core.changelog.ObjectChanges.AttributesSet;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
+import io.kintsugi.metadata.catalog.cluster.TrustedTime;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.TransactionConflictException;
@@ -23,6 +24,7 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -41,12 +43,12 @@ public final class VersionAttributeUpdater {
 
   private final Database db;
   private final RetentionCap retentionCap;
-  private final ObjectLockClock lockClock;
+  private final RuntimeEnvironment env;
 
   public VersionAttributeUpdater(Database db, RuntimeEnvironment env, RetentionCap retentionCap) {
     this.retentionCap = retentionCap;
     this.db = db;
-    lockClock = new ObjectLockClock(env.clock(), env::nanos);
+    this.env = env;
   }
 
   public Future<ObjectHead> update(UpdateVersionAttributes request, boolean byReplication) {
@@ -55,8 +57,11 @@ public final class VersionAttributeUpdater {
     // A retry after an in-doubt commit could change a version written since.
     return db.inTransactionAtMostOnce(tx ->
         ObjectRowMapper.lockWritableBucket(tx, request.bucket(), byReplication)
-            .compose(bucket ->
-                lockVersion(tx, request).compose(row -> update(tx, bucket, request, row))));
+            .compose(bucket -> {
+              var time = TrustedTime.load(tx, env.clock().instant());
+              return lockVersion(tx, request)
+                  .compose(row -> time.compose(t -> update(tx, bucket, request, row, t.now())));
+            }));
   }
 
   private static Future<Row> lockVersion(SqlConnection tx, UpdateVersionAttributes request) {
@@ -81,7 +86,11 @@ public final class VersionAttributeUpdater {
   }
 
   private Future<ObjectHead> update(
-      SqlConnection tx, LockedBucket bucket, UpdateVersionAttributes request, Row row) {
+      SqlConnection tx,
+      LockedBucket bucket,
+      UpdateVersionAttributes request,
+      Row row,
+      Instant lockTime) {
     var info = ObjectRowMapper.toObjectInfo(row);
     ImportedVersionRules.requireUnchangedByClients(info.attributes(), request.values());
     var attributes = new HashMap<>(request.applyTo(info.attributes()));
@@ -91,10 +100,7 @@ public final class VersionAttributeUpdater {
     }
     ObjectLockDecision.requireSupported(bucket, attributes);
     ObjectLockDecision.requireRetentionKept(
-        info.attributes(),
-        attributes,
-        lockClock.now(bucket.databaseTime()),
-        request.bypassGovernance());
+        info.attributes(), attributes, lockTime, request.bypassGovernance());
     retentionCap.requireUpdate(info.attributes(), attributes, bucket.databaseTime());
     CommitDecision.requireAttributes(attributes);
     var head = ObjectRepository.toHead(request.bucket(), row, info.withAttributes(attributes));

@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
 /// Deletions, overwrites and failed writes add to `quota_garbage`. While a holder has too much
 /// there, its writes wait. The next GC pass ends the grace period of that holder's dead segments,
 /// and of no others, and removes the rows. Passes run one at a time, so a holder makes garbage only
-/// as fast as it is collected.
+/// as fast as it is collected. Garbage that running reads keep is charged again if it exceeds the
+/// limit by itself.
 public final class GarbageQuota {
   /// Is allowed on top of each quota, so that emptying a full bucket delays nothing.
   private static final long MARGIN_BYTES = 8 << 20;
@@ -67,6 +68,21 @@ public final class GarbageQuota {
            FOR UPDATE SKIP LOCKED)
       """;
 
+  private static final String CHARGE_HELD =
+      ADD.formatted(
+          """
+          SELECT bucket_id, owner, bytes FROM (
+            SELECT bucket_id, owner, quota_bytes, sum(size_bytes) AS bytes,
+                   sum(sum(size_bytes)) OVER (PARTITION BY owner) AS of_owner
+              FROM version v JOIN bucket USING (bucket_id)
+             WHERE version_id = ANY (ARRAY(SELECT owner_id FROM read_hold)) AND NOT holds_data(v)
+             GROUP BY bucket_id, owner, quota_bytes) held
+           WHERE (bytes - %1$s > quota_bytes
+                  OR of_owner - %1$s > (SELECT max_bytes FROM user_quota q WHERE q.name = held.owner))
+             AND bucket_id NOT IN (SELECT bucket_id FROM quota_garbage)
+          """
+              .formatted(MARGIN_BYTES));
+
   private GarbageQuota() {}
 
   /// Records what a transaction has discarded. It must hold the lock on `change_sequence`.
@@ -99,7 +115,13 @@ public final class GarbageQuota {
                           tx -> Database.run(tx, EXPEDITE, buckets, graceMillis - shortGraceMillis))
                       .map(segments -> segments.rowCount() == SEGMENTS_PER_PAGE);
           return expedited.compose(
-              more -> more ? expedited : db.query(RELEASE, buckets, graceMillis).map(false));
+              more -> more ? expedited : release(db, buckets, graceMillis).map(false));
         });
+  }
+
+  private static Future<?> release(Database db, Integer[] buckets, double graceMillis) {
+    return db.inTransaction(tx ->
+        Database.run(tx, RELEASE, buckets, graceMillis)
+            .compose(_ -> Database.run(tx, CHARGE_HELD)));
   }
 }

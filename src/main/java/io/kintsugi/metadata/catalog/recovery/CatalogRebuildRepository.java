@@ -331,6 +331,7 @@ public final class CatalogRebuildRepository {
                         // These statements read whole tables.
                         tx.query("SET LOCAL enable_seqscan = on; SET LOCAL enable_hashjoin = on")
                             .execute(),
+                        Database.run(tx, "SELECT restore_trusted_clock()"),
                         Database.run(tx, CLOSE_SESSIONS),
                         BucketUsageCounters.recount(tx),
                         Database.run(tx, "SELECT rebuild_retention_state()"),

@@ -67,11 +67,14 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
       """;
 
   /// The time is taken after the sequence number, so an undo sees every change up to that number.
+  /// The restores of the last week stay, because expiry spares their versions.
   private static final String INSERT =
       """
       WITH trimmed AS (
-        DELETE FROM bucket_restore WHERE id IN (SELECT id FROM bucket_restore
-          WHERE state <> 'running' AND dry_run = $8 ORDER BY started DESC OFFSET 99)
+        DELETE FROM bucket_restore WHERE id IN (SELECT id FROM (
+          SELECT id, finished, row_number() OVER (ORDER BY started DESC) AS n FROM bucket_restore
+           WHERE state <> 'running' AND dry_run = $8) ended
+           WHERE n >= CASE WHEN $8 OR finished < (SELECT trusted_now()) - interval '7 days' THEN 100 ELSE 10000 END)
       )
       INSERT INTO bucket_restore
       SELECT $1, coalesce(name, deleted_name), created, $3, $4, $5, $6, $7, $8, retained_since, $9,

@@ -8,10 +8,15 @@ import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
+import io.kintsugi.contract.retention.RetentionPolicy;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.metadata.catalog.cluster.TrustedTime;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
 import io.vertx.core.Future;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -24,7 +29,14 @@ public final class CatalogRetentionHandlers {
     var queue = new TenantTaskQueue(env);
     var policies = new RetentionPolicyRepository(databases.general(), env);
     var idleUploads = new IdleUploadExpirer(databases.general());
-    var expirer = new ObjectExpirer(databases.general(), dispatcher.env());
+    var expirer =
+        new ObjectExpirer(
+            databases.general(), env, tx -> TrustedTime.load(tx, env.clock().instant()));
+    var byDate =
+        new ObjectExpirer(
+            databases.general(),
+            env,
+            _ -> Future.succeededFuture(TrustedTime.confirmed(env.clock().instant())));
     dispatcher.handle(
         RetentionContract.GET_RETENTION_POLICY,
         CHECK_FENCE,
@@ -68,7 +80,24 @@ public final class CatalogRetentionHandlers {
                         ? Future.succeededFuture(page)
                         : dispatcher.changeLog().awaitJournal(page)));
     dispatcher.handle(
-        RetentionContract.CHANGE_RETENTION_POLICY,
+        RetentionContract.PREVIEW_PAGE_BY_DATE,
+        CHECK_FENCE,
+        request ->
+            request.dryRunRules() == null
+                ? Future.failedFuture(KintsugiException.invalid("A preview needs rules"))
+                : byDate.expire(request));
+    handleChange(dispatcher, queue, RetentionContract.CHANGE_RETENTION_POLICY, policies::change);
+    handleChange(dispatcher, queue, RetentionContract.RESTORE_RETENTION_POLICY, policies::restore);
+  }
+
+  private static void handleChange(
+      CatalogDispatcher dispatcher,
+      TenantTaskQueue queue,
+      RpcMethod<ChangeRetentionPolicy, RetentionPolicy> method,
+      Function<ChangeRetentionPolicy, Future<RetentionPolicy>> save) {
+    var env = dispatcher.env();
+    dispatcher.handle(
+        method,
         JOURNAL_SYNC,
         dispatcher
             .metadataRate()
@@ -76,10 +105,10 @@ public final class CatalogRetentionHandlers {
                 ChangeRetentionPolicy::bucket,
                 request ->
                     request.bucket() == null
-                        ? policies.change(request)
+                        ? save.apply(request)
                         : dispatcher.invalidateDocuments(
                             request.bucket(),
-                            inTurn(env, queue, request.bucket(), () -> policies.change(request)))));
+                            inTurn(env, queue, request.bucket(), () -> save.apply(request)))));
   }
 
   /// Keeps the requests for one owner's rules, which can be large, to one database connection.

@@ -2,7 +2,7 @@ package io.kintsugi.metadata.catalog.retention;
 
 import io.kintsugi.contract.retention.ExpiryKind;
 import io.kintsugi.contract.retention.RetentionRule;
-import java.time.Duration;
+import io.kintsugi.metadata.catalog.cluster.TrustedTime;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -28,16 +28,18 @@ record ExpiryCandidate(
     Map<String, String> attributes) {
 
   /// Returns the first rule under which this has expired.
-  Optional<RetentionRule> findExpiringRule(List<RetentionRule> rules, Instant now) {
+  Optional<RetentionRule> findExpiringRule(List<RetentionRule> rules, TrustedTime time) {
     return rules.stream()
-        .filter(rule -> rule.selects(key, sizeBytes, attributes) && isExpired(rule, now))
+        .filter(rule -> rule.selects(key, sizeBytes, attributes) && isExpired(rule, time))
         .findFirst();
   }
 
-  private boolean isExpired(RetentionRule rule, Instant now) {
-    long ageMillis = Duration.between(since, now).toMillis();
-    var expiry = rule.expiryOf(since);
-    boolean pastExpiry = expiry != null && !now.isBefore(expiry);
+  private boolean isExpired(RetentionRule rule, TrustedTime time) {
+    long ageMillis = time.ageOf(since).toMillis();
+    boolean pastExpiry =
+        rule.expireAfterMillis() == null
+            ? rule.expireAt() != null && !time.now().isBefore(rule.expireAt())
+            : reached(ageMillis, rule.expireAfterMillis());
     return switch (kind) {
       case OBJECTS -> pastExpiry;
       case NONCURRENT_VERSIONS ->

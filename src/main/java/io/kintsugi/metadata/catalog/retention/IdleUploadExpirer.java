@@ -35,7 +35,7 @@ final class IdleUploadExpirer {
       SELECT u.upload_id,
              greatest(u.created, (SELECT max(created) FROM part WHERE upload_id = u.upload_id))
                AS last_active,
-             now() - $3::bigint * interval '1 millisecond' AS cutoff
+             (SELECT trusted_now()) - $3::bigint * interval '1 millisecond' AS cutoff
         FROM upload u WHERE u.state = 'open' AND u.attributes ->> $1::text IS NOT NULL
        ORDER BY last_active LIMIT $2
       """;
@@ -46,7 +46,7 @@ final class IdleUploadExpirer {
   private static final String PAGE =
       """
       SELECT u.*, b.name, p.parts, p.bytes, greatest(u.created, p.latest) AS last_active,
-             now() - interval '7 days' AS cutoff
+             (SELECT trusted_now()) - interval '7 days' AS cutoff
         FROM (SELECT bucket_id, key, upload_id, created FROM upload
                WHERE state = 'open' AND (bucket_id, key, upload_id) > ($1, $2, $3)
                ORDER BY 1, 2, 3 LIMIT 50) u

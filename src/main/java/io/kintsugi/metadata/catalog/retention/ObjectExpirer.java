@@ -13,22 +13,24 @@ import io.kintsugi.contract.retention.RetentionContract.SweepPhase;
 import io.kintsugi.contract.retention.RetentionRule;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.metadata.catalog.cluster.LeaseRepository;
+import io.kintsugi.metadata.catalog.cluster.TrustedTime;
 import io.kintsugi.metadata.catalog.db.AdvisoryLocks;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.object.MultipartUploadRepository;
 import io.kintsugi.metadata.catalog.object.ObjectDeleter;
-import io.kintsugi.metadata.catalog.object.ObjectLockClock;
 import io.kintsugi.metadata.catalog.object.ObjectLockDecision;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
 import io.kintsugi.metadata.catalog.object.SiteWriteFence;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.UUID;
+import java.util.function.Function;
 
 /// Deletes the expired versions and uploads of one page in a single transaction.
 ///
@@ -36,17 +38,31 @@ import java.util.Set;
 /// page is read again. Only a version that has expired in both reads is deleted, so a key that was
 /// overwritten or retagged in between survives. Deletions take the same journaled path as a
 /// client's, which enforces Object Lock.
+///
+/// Ages and locks go by the [TrustedTime]. A version that a restore has brought back is spared for
+/// a week, and what a rule from a backup removes is retained for as long.
 public final class ObjectExpirer {
+  private static final String FIND_RESTORED =
+      """
+      SELECT v.version_id FROM bucket b JOIN bucket_restore r ON r.bucket = b.name AND r.bucket_created = b.created,
+             LATERAL (SELECT version_id FROM version WHERE version_id = ANY($2::uuid[]) AND data_id IS NOT NULL
+                         AND committed BETWEEN r.started - interval '1 second' AND r.finished + interval '1 second' OFFSET 0) v
+       WHERE b.bucket_id = $1 AND NOT r.dry_run AND r.finished > (SELECT trusted_now()) - interval '7 days'
+      """;
+
   private final Database db;
   private final RuntimeEnvironment env;
+  private final Function<SqlConnection, Future<TrustedTime>> clock;
   private final ObjectDeleter deleter;
-  private final ObjectLockClock lockClock;
+  private final ObjectDeleter undoableDeleter;
 
-  public ObjectExpirer(Database db, RuntimeEnvironment env) {
+  ObjectExpirer(
+      Database db, RuntimeEnvironment env, Function<SqlConnection, Future<TrustedTime>> clock) {
     this.db = db;
     this.env = env;
+    this.clock = clock;
     deleter = new ObjectDeleter(db, env);
-    lockClock = new ObjectLockClock(env.clock(), env::nanos);
+    undoableDeleter = ObjectDeleter.undoable(db, env);
   }
 
   public Future<ExpiredPage> expire(ExpirePage request) {
@@ -100,7 +116,7 @@ public final class ObjectExpirer {
       SqlConnection tx, LockedBucket bucket, ExpirePage request, List<RetentionRule> rules) {
     return ExpiryPageQuery.read(tx, bucket.id(), request, rules)
         .compose(page ->
-            findExpired(request.bucket(), bucket, page, rules)
+            findExpired(tx, request.bucket(), bucket, page, rules)
                 .compose(expired -> {
                   var due = limitBytes(expired);
                   var ids = page.stream().map(row -> SqlIds.hex(row.id())).toList();
@@ -130,29 +146,39 @@ public final class ObjectExpirer {
 
   /// Each of 500 rows may have to be compared with 1,000 rules.
   private Future<List<ExpiredItem>> findExpired(
+      SqlConnection tx,
       String bucket,
       LockedBucket lockedBucket,
       List<ExpiryCandidate> page,
       List<RetentionRule> rules) {
-    var now = env.clock().instant();
-    var lockTime = lockClock.now(lockedBucket.databaseTime());
-    return env.compute(() -> selectExpired(bucket, page, rules, now, lockTime));
+    return clock
+        .apply(tx)
+        .compose(time -> env.compute(() -> selectExpired(bucket, page, rules, time)))
+        .compose(items -> withoutRestored(tx, lockedBucket, items));
+  }
+
+  private static Future<List<ExpiredItem>> withoutRestored(
+      SqlConnection tx, LockedBucket bucket, List<ExpiredItem> items) {
+    if (items.isEmpty()) {
+      return Future.succeededFuture(items);
+    }
+    var ids = items.stream().map(item -> SqlIds.uuid(item.id())).toArray(UUID[]::new);
+    return Database.run(tx, FIND_RESTORED, bucket.id(), ids)
+        .map(rows -> Set.copyOf(SqlRows.uuids(rows)))
+        .map(restored ->
+            items.stream().filter(item -> !restored.contains(SqlIds.uuid(item.id()))).toList());
   }
 
   private static List<ExpiredItem> selectExpired(
-      String bucket,
-      List<ExpiryCandidate> page,
-      List<RetentionRule> rules,
-      Instant now,
-      Instant lockTime) {
+      String bucket, List<ExpiryCandidate> page, List<RetentionRule> rules, TrustedTime time) {
     var items = new ArrayList<ExpiredItem>();
     for (var row : page) {
       // A current version may be locked: it only gets a delete marker.
       if (row.kind() == ExpiryKind.NONCURRENT_VERSIONS
-          && ObjectLockDecision.preventsDeletion(row.attributes(), lockTime, false)) {
+          && ObjectLockDecision.preventsDeletion(row.attributes(), time.now(), false)) {
         continue;
       }
-      row.findExpiringRule(rules, now)
+      row.findExpiringRule(rules, time)
           .ifPresent(rule ->
               items.add(
                   new ExpiredItem(
@@ -199,14 +225,16 @@ public final class ObjectExpirer {
         expired.stream().map(item -> new ObjectRowMapper.BucketKey(item.bucket(), item.key()));
     return ObjectRowMapper.lockHeads(tx, keys)
         .compose(_ -> ExpiryPageQuery.read(tx, bucket.id(), request, rules))
-        .compose(page -> findExpired(request.bucket(), bucket, page, rules))
+        .compose(page -> findExpired(tx, request.bucket(), bucket, page, rules))
         .map(Set::copyOf)
         .compose(stillExpired -> {
           var confirmed = expired.stream().filter(stillExpired::contains).toList();
           var deletes = confirmed.stream().map(ObjectExpirer::toDeleteKey).toList();
-          return deleter
-              .planAndExecute(
-                  tx, bucket, new DeleteObjects(request.bucket(), deletes), /* expiry= */ true)
+          var all = new DeleteObjects(request.bucket(), deletes);
+          return RetentionPolicyRepository.loadRestoredRuleIds(tx, request.bucket())
+              .map(ids -> confirmed.stream().anyMatch(item -> ids.contains(item.rule())))
+              .map(byRestoredRule -> byRestoredRule ? undoableDeleter : deleter)
+              .compose(chosen -> chosen.planAndExecute(tx, bucket, all, /* expiry= */ true))
               .map(_ -> confirmed);
         });
   }

@@ -26,6 +26,7 @@ import io.vertx.sqlclient.SqlConnection;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Stores expiry policies as journaled rows of the `policy` table: `retention` for the global
@@ -45,6 +46,36 @@ public final class RetentionPolicyRepository {
   private static final String FIND = "SELECT json FROM policy WHERE name = $1";
   private static final String SAVE =
       "INSERT INTO policy (name, json, version) VALUES ($1, $2, $3) ON CONFLICT (name) DO UPDATE SET json = $2, version = $3";
+
+  /// Keeps the marks of the unchanged rules `$2`, and adds `$3`.
+  private static final String MARK_RESTORED =
+      """
+      UPDATE policy SET restored_rules = ARRAY(
+               SELECT id FROM unnest(restored_rules) id WHERE id = ANY($2::text[])) || $3::text[]
+       WHERE name = $1 AND cardinality(restored_rules || $3::text[]) > 0
+      """;
+
+  private static final String FIND_RESTORED =
+      """
+      SELECT restored_rules FROM policy WHERE name IN ('retention', $1) AND rules_digest IS NOT NULL
+       ORDER BY name = $1 DESC LIMIT 1
+      """;
+
+  /// Any rule of its own exempts a bucket from the global ones.
+  private static final RetentionRule EXEMPTION =
+      new RetentionRule(
+          "exempt-after-restore",
+          /* enabled= */ false,
+          "",
+          null,
+          null,
+          0,
+          /* removeDeleteMarkers= */ true,
+          null,
+          null,
+          null,
+          false);
+
   private static final String LIST_BUCKETS =
       """
       SELECT b.name, p.rules_digest IS NOT NULL
@@ -85,6 +116,15 @@ public final class RetentionPolicyRepository {
   }
 
   public Future<RetentionPolicy> change(ChangeRetentionPolicy change) {
+    return change(change, /* fromBackup= */ false);
+  }
+
+  /// Like [#change], and marks the new and changed rules as restored.
+  Future<RetentionPolicy> restore(ChangeRetentionPolicy change) {
+    return change(change, /* fromBackup= */ true);
+  }
+
+  private Future<RetentionPolicy> change(ChangeRetentionPolicy change, boolean fromBackup) {
     return db.inTransactionAtMostOnce(tx -> {
       AdvisoryLocks.lockExclusive(tx, LOCK);
       Future<Void> passed =
@@ -93,12 +133,60 @@ public final class RetentionPolicyRepository {
               : SiteWriteFence.pass(tx, change.bucket(), /* byReplication= */ false);
       return passed
           .compose(_ -> lockBucketAndLoad(tx, change.bucket()))
-          .compose(current -> env.compute(() -> apply(current, change)))
-          .compose(next -> save(tx, change.bucket(), next).map(next));
+          .compose(current ->
+              env.compute(() -> apply(current, change))
+                  .compose(next ->
+                      save(tx, change.bucket(), next)
+                          .compose(
+                              _ -> markRestored(tx, change.bucket(), current, next, fromBackup))
+                          .compose(_ -> JournaledTables.append(tx))
+                          .map(next)));
     });
   }
 
-  private Future<Void> save(SqlConnection tx, @Nullable String bucket, RetentionPolicy policy) {
+  private static Future<?> markRestored(
+      SqlConnection tx,
+      @Nullable String bucket,
+      RetentionPolicy current,
+      RetentionPolicy next,
+      boolean fromBackup) {
+    var before = Set.copyOf(current.rules());
+    var unchanged = next.rules().stream().filter(before::contains);
+    var added = next.rules().stream().filter(rule -> fromBackup && !before.contains(rule));
+    return Database.run(
+        tx,
+        MARK_RESTORED,
+        rowName(bucket),
+        unchanged.map(RetentionRule::id).toArray(String[]::new),
+        added.map(RetentionRule::id).toArray(String[]::new));
+  }
+
+  /// Returns the ids of the rules in force for a bucket that a backup has brought back.
+  static Future<List<String>> loadRestoredRuleIds(SqlConnection tx, String bucket) {
+    return Database.run(tx, FIND_RESTORED, rowName(bucket))
+        .map(rows ->
+            rows.size() == 0 ? List.of() : List.of(rows.iterator().next().getArrayOfStrings(0)));
+  }
+
+  /// Keeps the global rules away from a bucket that has just been revived, and so has lost its own.
+  /// The row is journaled before the revival, so that no end of the journal exposes the bucket.
+  public static Future<Void> exemptFromGlobalRules(SqlConnection tx, String bucket) {
+    var policy =
+        apply(RetentionPolicy.DEFAULT, ChangeRetentionPolicy.ofBucket(bucket, List.of(EXEMPTION)));
+    return loadGlobal(tx)
+        .compose(global ->
+            global.rules().isEmpty()
+                ? Future.succeededFuture()
+                : Database.run(
+                        tx,
+                        SAVE,
+                        rowName(bucket),
+                        StoredPolicyCodec.encode(policy),
+                        policy.version())
+                    .compose(_ -> JournaledTables.append(tx)));
+  }
+
+  private Future<?> save(SqlConnection tx, @Nullable String bucket, RetentionPolicy policy) {
     return env.compute(() -> StoredPolicyCodec.encode(policy))
         .compose(json ->
             requireRoom(tx, bucket, json.getBytes(StandardCharsets.UTF_8).length)
@@ -106,8 +194,7 @@ public final class RetentionPolicyRepository {
                     bucket == null
                         ? Future.succeededFuture()
                         : DocumentQuota.requireRoom(tx, bucket, DocumentQuota.LIFECYCLE, json))
-                .compose(_ -> Database.run(tx, SAVE, rowName(bucket), json, policy.version())))
-        .compose(_ -> JournaledTables.append(tx));
+                .compose(_ -> Database.run(tx, SAVE, rowName(bucket), json, policy.version())));
   }
 
   private static Future<?> requireRoom(SqlConnection tx, @Nullable String bucket, int sizeBytes) {

@@ -78,8 +78,7 @@ public final class ShardContentSource implements ContentSource {
     return (long) Math.max(0, entry.segments().size() - PAGE_SEGMENTS) * SEGMENT_HEAP_BYTES;
   }
 
-  /// Keeps only a few segments at a time. Later ones are looked up when they are reached, which
-  /// fails if the data has been deleted by then.
+  /// Keeps only a few segments at a time. Later ones are looked up when they are reached.
   public void pageSegments() {
     paging = true;
     partial = true;

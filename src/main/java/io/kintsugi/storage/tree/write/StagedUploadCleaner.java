@@ -16,6 +16,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 
 /// Deletes the multipart uploads that were assembled but never written to their tree.
@@ -31,13 +32,15 @@ public final class StagedUploadCleaner {
 
   public static void start(RuntimeEnvironment env) {
     new PeriodicJob(
-            env, TaskKind.TREE_UPLOAD_CLEANUP, () -> ClockGuard.run(env, () -> deleteExpired(env)))
+            env,
+            TaskKind.TREE_UPLOAD_CLEANUP,
+            () -> ClockGuard.run(env, now -> deleteExpired(env, now)))
         .every(INTERVAL)
         .withBackoff()
         .start();
   }
 
-  private static Future<?> deleteExpired(RuntimeEnvironment env) {
+  private static Future<?> deleteExpired(RuntimeEnvironment env, Instant now) {
     return env.bus()
         .request(
             CatalogContract.LIST_BUCKETS,
@@ -47,11 +50,11 @@ public final class StagedUploadCleaner {
                 .filter(bucket -> bucket.name().startsWith(STAGING_BUCKET))
                 .toList())
         .compose(buckets ->
-            SequentialFutures.forEach(buckets, bucket -> deleteExpired(env, bucket.name())));
+            SequentialFutures.forEach(buckets, bucket -> deleteExpired(env, bucket.name(), now)));
   }
 
-  private static Future<?> deleteExpired(RuntimeEnvironment env, String bucket) {
-    var cutoff = env.clock().instant().minus(RETENTION);
+  private static Future<?> deleteExpired(RuntimeEnvironment env, String bucket, Instant now) {
+    var cutoff = now.minus(RETENTION);
     return env.bus()
         .request(CatalogContract.LIST_OBJECTS, new ListObjects(bucket, "", null, null, PAGE_SIZE))
         .map(page ->

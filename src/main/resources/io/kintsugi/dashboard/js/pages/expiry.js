@@ -207,11 +207,28 @@ function SweepCard() {
     <//>`;
 }
 
+const confirmDate = () => request('POST', '/admin/policy/retention/clock/confirm');
+
+/** Appears only while the date is at least a minute ahead of the trusted time. */
+function ClockCard() {
+  const clock = useResource('/admin/policy/retention/clock', [], 10_000).data;
+  if (!(clock?.unconfirmed_seconds >= 60)) return null;
+  const action = html`<${ActionButton} action=${confirmDate} done="Date confirmed">Confirm the date<//>`;
+  return html`
+    <${Card} title="The date is not confirmed" id="clock" actions=${can('admin') && action}>
+      <${Facts} items=${[
+        ['Date', html`${new Date(clock.date).toLocaleString()}<${Detail}>The clock has jumped, or the store was switched off.<//>`],
+        ['Trusted time', html`${new Date(clock.trusted_time).toLocaleString()}<${Detail}>Data expires and locks end by this time.<//>`],
+      ]} />
+    <//>`;
+}
+
 export function ExpiryPage() {
   const policy = useResource('/admin/policy/retention');
   const changeHistory = html`<${DialogButton} dialog=${html`<${HistoryDialog} policy=${policy.data} />`}>Change<//>`;
   return html`
     <${PageHeader} title="Expiry" subtitle="When objects and history are deleted" />
+    <${ClockCard} />
     <${RulesCard} title="Rules for buckets without lifecycle rules" scope=${GLOBAL} policy=${policy} editable=${can('admin')}
       empty=${html`Objects expire only by the lifecycle rules in the settings of their <a href="#/buckets">bucket</a>.`} />
     <div class="columns even">

@@ -10,6 +10,8 @@ import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.GetHealQueue;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SimulatedTime;
 import io.kintsugi.metadata.catalog.CatalogFixture;
 import io.kintsugi.metadata.catalog.db.CatalogRollbackDetector;
@@ -19,7 +21,6 @@ import io.vertx.sqlclient.PoolOptions;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -43,16 +44,12 @@ class ClockRepositoryIT {
   }
 
   private void correct() {
-    CatalogFixture.await(clock.correct(new CorrectTimes()));
+    CatalogFixture.await(clock.correct(new CorrectTimes(false)));
   }
 
   private long countInFuture(String table, String column) {
     return catalog.sql(
         "SELECT count(*) FROM %s WHERE %s > now() + interval '5 minutes'".formatted(table, column));
-  }
-
-  private @Nullable String doubt() {
-    return catalog.call(CatalogClockContract.CHECK_CLOCK, new CheckClock()).doubt();
   }
 
   @Test
@@ -70,7 +67,7 @@ class ClockRepositoryIT {
         "INSERT INTO coverage (partition_id, origin_id, depth, at) VALUES (1, 'o0', 'deep', "
             + AHEAD
             + ")");
-    catalog.sql("UPDATE clock_mark SET latest = " + AHEAD + ", doubtful_until = " + AHEAD);
+    catalog.sql("UPDATE clock_mark SET latest = " + AHEAD);
 
     correct();
     assertThat(countInFuture("lease", "lease_until")).as("the permanent lease").isEqualTo(1);
@@ -85,7 +82,6 @@ class ClockRepositoryIT {
     assertThat(countInFuture("segment", "deleted_at")).isZero();
     assertThat(catalog.sql("SELECT count(*) FROM coverage")).isZero();
     assertThat(countInFuture("clock_mark", "latest")).isZero();
-    assertThat(doubt()).isNull();
   }
 
   @Test
@@ -114,29 +110,17 @@ class ClockRepositoryIT {
   }
 
   @Test
-  void clockIsSuspectAfterAStepInEitherDirection() {
-    for (var mark : List.of("now()", AHEAD, "now() - interval '10 years'")) {
+  void clockIsSuspectAfterAStepBack() {
+    for (var mark : List.of("now()", AHEAD)) {
       catalog.sql("UPDATE clock_mark SET latest = " + mark);
       assertThat(catalog.call(CatalogClockContract.CHECK_CLOCK, new CheckClock()).suspect())
           .as(mark)
-          .isEqualTo(!mark.equals("now()"));
+          .isEqualTo(mark.equals(AHEAD));
     }
   }
 
   @Test
-  void jumpForwardSuspendsExpiryForADay() {
-    catalog.sql("UPDATE clock_mark SET latest = now() - interval '31 days'");
-    assertThat(doubt()).isNull();
-    catalog.sql("UPDATE clock_mark SET latest = now() - interval '10 years'");
-    assertThat(doubt()).contains("jumped forward");
-    catalog.call(CatalogClockContract.CORRECT_TIMES, new CorrectTimes());
-    assertThat(doubt()).contains("jumped forward");
-    catalog.sql("UPDATE clock_mark SET doubtful_until = doubtful_until - interval '1 day'");
-    assertThat(doubt()).isNull();
-  }
-
-  @Test
-  void clockThatCannotBeCheckedIsInDoubt() throws SQLException {
+  void checkWithoutTheDatabaseIsNotMistakenForAMissingCatalog() throws SQLException {
     try (var connection = catalog.connect();
         var statement = connection.createStatement()) {
       connection.setAutoCommit(false);
@@ -151,8 +135,7 @@ class ClockRepositoryIT {
             return verdict.isComplete();
           });
 
-      assertThat(CatalogFixture.await(verdict).doubt()).contains("cannot be checked");
-      assertThat(verdict.result().suspect()).isNull();
+      assertThat(KintsugiException.from(verdict.cause()).is(FailureReason.CATALOG)).isTrue();
     }
   }
 }

@@ -6,15 +6,10 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import io.kintsugi.contract.model.object.ObjectRetention;
 import io.kintsugi.contract.model.object.ObjectRetention.Mode;
 import io.kintsugi.contract.model.object.VersionAttributes;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Objects;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -71,17 +66,5 @@ class ObjectLockDecisionTest {
             ObjectLockDecision.requireRetentionKept(
                 retention(from, fromSeconds), retention(to, toSeconds), NOW, bypass));
     assertThat(failure == null).isEqualTo(allowed);
-  }
-
-  @Test
-  void forwardJumpOfBothClocksDoesNotAdvanceLockTime() {
-    var wall = new AtomicReference<>(NOW);
-    var nanos = new AtomicLong();
-    var clock = new ObjectLockClock(() -> Objects.requireNonNull(wall.get()), nanos::get);
-    var jumped = NOW.plus(Duration.ofDays(4000));
-    wall.set(jumped);
-    nanos.set(Duration.ofSeconds(5).toNanos());
-    assertThat(clock.now(jumped)).isEqualTo(NOW.plusSeconds(5));
-    assertThat(clock.now(NOW.minusSeconds(1))).isEqualTo(NOW.minusSeconds(1));
   }
 }

@@ -3,8 +3,12 @@ package io.kintsugi.gateway.rest.resource.maintenance;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.units.DurationFormat;
+import io.kintsugi.contract.catalog.CatalogClockContract;
+import io.kintsugi.contract.catalog.CatalogClockContract.CheckClock;
+import io.kintsugi.contract.catalog.CatalogClockContract.ClockVerdict;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
+import io.kintsugi.contract.retention.RetentionContract.ConfirmDate;
 import io.kintsugi.contract.retention.RetentionContract.ExpiredItem;
 import io.kintsugi.contract.retention.RetentionContract.GetRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionContract.SweepReport;
@@ -36,6 +40,7 @@ public final class RetentionResource {
   private static final String GLOBAL = "/admin/policy/retention";
   private static final String BUCKET = GLOBAL + "/buckets/{name}";
   private static final String SWEEP = GLOBAL + "/sweep";
+  private static final String CLOCK = GLOBAL + "/clock";
 
   private final RuntimeEnvironment env;
   private final BucketDocumentLoader documents;
@@ -59,6 +64,8 @@ public final class RetentionResource {
             .withReader(RetentionResource::readRules),
         RestRoute.get(GLOBAL + "/abandoned-uploads", _ -> abortUploads(true)),
         RestRoute.delete(GLOBAL + "/abandoned-uploads", _ -> abortUploads(false)),
+        RestRoute.get(CLOCK, _ -> getClock()),
+        RestRoute.post(CLOCK + "/confirm", this::confirmDate),
         RestRoute.get(SWEEP, _ -> sweep(RetentionContract.GET_SWEEP)),
         RestRoute.post(SWEEP, _ -> sweep(RetentionContract.START_SWEEP)),
         RestRoute.delete(SWEEP, _ -> sweep(RetentionContract.CANCEL_SWEEP)));
@@ -107,6 +114,18 @@ public final class RetentionResource {
     return env.bus()
         .request(method, new SweepRequest())
         .map(report -> toResponse(report, report.examples()));
+  }
+
+  private Future<RestResponse> getClock() {
+    return env.bus()
+        .request(CatalogClockContract.CHECK_CLOCK, new CheckClock())
+        .map(RetentionResource::toResponse);
+  }
+
+  private Future<RestResponse> confirmDate(RestRequest request) {
+    return env.bus()
+        .request(RetentionContract.CONFIRM_DATE, new ConfirmDate(request.acceptedRisks()))
+        .map(RetentionResource::toResponse);
   }
 
   private Future<RestResponse> abortUploads(boolean dryRun) {
@@ -169,6 +188,14 @@ public final class RetentionResource {
       putAge(body, "metrics", policy.metricsMillis());
     }
     return new RestResponse.Data(RestResponse.OK, body, VersionEtags.etag(policy.version()));
+  }
+
+  private static RestResponse toResponse(ClockVerdict clock) {
+    return RestResponse.data(
+        new JsonObject()
+            .put("date", ResponseEnvelope.time(clock.date()))
+            .put("trusted_time", ResponseEnvelope.time(clock.trusted()))
+            .put("unconfirmed_seconds", clock.lag().toSeconds()));
   }
 
   private static RestResponse toResponse(SweepReport report, List<ExpiredItem> examples) {

@@ -138,7 +138,7 @@ public record BucketRestoreResource(RuntimeEnvironment env) {
     }
     if (restore.hasExpiry()) {
       warnings.add(
-          "Expiry rules apply to this bucket, and may delete restored objects again. Check them.");
+          "Expiry rules apply to this bucket. They spare the restored objects for seven days, so check them before then.");
     }
     return JsonObject.of("id", restore.id().id(), "bucket", restore.id().bucket())
         .put("to", scope.to())

@@ -129,9 +129,14 @@ public record BackupResource(MessageBus bus) {
 
   private Future<RestResponse> restore(RestRequest request) {
     boolean dryRun = request.query(query -> query.isSet("dry_run"));
+    boolean disableExpiry = request.query(query -> query.isSet("disable_expiry"));
     return bus.request(
             BackupContract.RESTORE_BACKUP,
-            new RestoreBackup(request.bytes().toString(ISO_8859_1), dryRun))
+            new RestoreBackup(
+                request.bytes().toString(ISO_8859_1),
+                dryRun,
+                disableExpiry,
+                request.acceptedRisks()))
         .map(summary ->
             RestResponse.data(
                 toJson(summary)

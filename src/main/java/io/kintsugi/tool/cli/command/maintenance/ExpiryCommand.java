@@ -2,6 +2,7 @@ package io.kintsugi.tool.cli.command.maintenance;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.output.TextTable;
@@ -24,6 +25,7 @@ import picocli.CommandLine.Parameters;
 public final class ExpiryCommand extends Subcommand {
   private static final String GLOBAL = "/admin/policy/retention";
   private static final String SWEEP = GLOBAL + "/sweep";
+  private static final String CLOCK = GLOBAL + "/clock";
 
   /// Selects the policy that a command works on.
   static final class Scope {
@@ -135,6 +137,35 @@ public final class ExpiryCommand extends Subcommand {
     return dryRun.enabled
         ? printDryRun(api().get(path))
         : printMessage(api().delete(path), "Sweep started. See 'kintsugi expiry status'.");
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Shows the time by which data expires and locks end.")
+  int clock() {
+    return printClock(api().get(CLOCK));
+  }
+
+  @Command(
+      name = "confirm-date",
+      mixinStandardHelpOptions = true,
+      description = "Trusts the date after a long downtime or a jump of the clock.")
+  int confirmDate() {
+    return printClock(api().post(CLOCK + "/confirm", null));
+  }
+
+  private int printClock(JsonNode clock) {
+    long lagSeconds = clock.path("unconfirmed_seconds").asLong();
+    var date = clock.path("date").asText();
+    return printMessage(
+        clock,
+        lagSeconds == 0
+            ? "The date is %s, and is trusted.".formatted(date)
+            : "The date is %s, but expiry and locks go by %s, which is %s earlier. If the date is right, run 'kintsugi expiry confirm-date'."
+                .formatted(
+                    date,
+                    clock.path("trusted_time").asText(),
+                    DurationFormat.format(lagSeconds * 1_000)));
   }
 
   /// The change carries the version that was read, so that it cannot undo a concurrent one.

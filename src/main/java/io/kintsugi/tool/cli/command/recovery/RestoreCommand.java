@@ -31,6 +31,12 @@ public final class RestoreCommand extends Subcommand implements Callable<Integer
   @Option(names = "--dry-run", description = "Verifies the backup without changing anything.")
   private boolean dryRun;
 
+  @Option(
+      names = "--disable-expiry",
+      description =
+          "Restores the expiry rules that cover existing objects as disabled, and shortens no history.")
+  private boolean disableExpiry;
+
   @Override
   public Integer call() {
     var verified = send(true);
@@ -62,9 +68,11 @@ public final class RestoreCommand extends Subcommand implements Callable<Integer
       long samples = 0;
       boolean skipped = false;
       var policyParts = new ArrayList<JsonNode>();
+      var path =
+          "/admin/restore?dry_run=" + verifyOnly + (disableExpiry ? "&disable_expiry=true" : "");
       var part = readPart(input);
       while (true) {
-        var result = (ObjectNode) api().postBytes("/admin/restore?dry_run=" + verifyOnly, part);
+        var result = (ObjectNode) api().postBytes(path, part);
         part = readPart(input);
         var table = result.at("/tables/0/table").asText();
         boolean hasOnlyPolicies = table.equals("policies.policy");

@@ -54,13 +54,13 @@ async function* readParts(file) {
 }
 
 /** Returns the node's report on the main part, with the policies of all parts and whether the restore `lacksMetrics`. */
-export async function restoreBackup(file, dryRun) {
+export async function restoreBackup(file, dryRun, disableExpiry) {
   let report;
   let lacksMetrics = false;
   const changed = [];
   const warnings = [];
   for await (const part of readParts(file)) {
-    report = await post(['POST', url`/admin/restore?dry_run=${dryRun}`], part);
+    report = await post(['POST', url`/admin/restore?dry_run=${dryRun}&disable_expiry=${disableExpiry}`], part);
     lacksMetrics ||= report.skipped_schemas.includes('analytics');
     changed.push(...report.changed_policies);
     warnings.push(...(report.warnings ?? []));

@@ -19,10 +19,10 @@ async function downloadBackup() {
   else toast(`Backup created (${format.bytes(file.size)})`);
 }
 
-function ConfirmRestoreDialog({ file, report }) {
+function ConfirmRestoreDialog({ file, disableExpiry, report }) {
   async function restore({ confirmation }) {
     if (confirmation !== CONFIRMATION) throw new Error(`Type ${CONFIRMATION} to confirm.`);
-    const { lacksMetrics } = await restoreBackup(file, false).catch((cause) => {
+    const { lacksMetrics } = await restoreBackup(file, false, disableExpiry).catch((cause) => {
       throw new Error(`${cause.message} A part of the backup may have been restored; it is safe to try again.`, { cause });
     });
     notifyChange();
@@ -41,7 +41,7 @@ function ConfirmRestoreDialog({ file, report }) {
         <li>Objects are not in a backup, so deleted ones do not return.</li>
       </ul>
       ${policies.some((name) => name.startsWith('retention')) && html`
-        <p class="full alert alert-danger">A restored expiry rule deletes the objects that it selects, from the next hourly sweep on.</p>`}
+        <p class="full alert alert-danger">A restored expiry rule deletes the objects that it selects, from the next hourly sweep on. They are retained for seven days.</p>`}
       ${report.warnings.map((warning) => html`<p class="full alert alert-warning">${warning}</p>`)}
       ${report.skipped_schemas.length > 0 && html`
         <p class="full alert alert-warning">Not restored, because the service is unavailable: ${report.skipped_schemas.join(', ')}.</p>`}
@@ -50,13 +50,14 @@ function ConfirmRestoreDialog({ file, report }) {
 }
 
 function ChooseBackupDialog() {
-  async function check({ file }) {
-    const report = await restoreBackup(file, true);
-    showDialog(html`<${ConfirmRestoreDialog} file=${file} report=${report} />`);
+  async function check({ file, disableExpiry }) {
+    const report = await restoreBackup(file, true, disableExpiry);
+    showDialog(html`<${ConfirmRestoreDialog} file=${file} disableExpiry=${disableExpiry} report=${report} />`);
   }
   return html`
     <${FormDialog} title="Restore a backup" submitLabel="Check the file" onSubmit=${check}>
       <${Field} type="file" name="file" label="Backup file" required help="Nothing changes yet. You will first see what a restore would do." />
+      <${Field} type="checkbox" name="disableExpiry" value=${true} label="Disable the expiry rules that would delete existing objects" />
     <//>`;
 }
 
