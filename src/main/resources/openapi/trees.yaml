@@ -140,6 +140,23 @@ paths:
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/TreeMaintenanceStatus"}}
 
+  /api/v1/trees/{name}/mark-corrupt:
+    parameters:
+      - name: name
+        in: path
+        required: true
+        description: Tree name
+        schema: {type: string}
+    post:
+      operationId: markTreeFileCorrupt
+      summary: Declare a file's unexplained change to be damage, not an edit, so that it is repaired
+      tags: [trees]
+      x-permission: admin
+      parameters:
+        - {name: key, in: query, required: true, description: File key, schema: {type: string}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/TreeMaintenanceStatus"}}
+
   /api/v1/durability/trees:
     get:
       operationId: getTreeDurability
@@ -405,6 +422,10 @@ components:
         name: {type: string}
         origins: {type: array, items: {type: string}}
         unreachable_origins: {type: array, items: {type: string}}
+        missing_mounts:
+          type: array
+          items: {type: string}
+          description: Where a disk with files of the tree is no longer mounted, as origin:path
         corrupt: {type: integer, description: Corrupt replicas}
         unrecoverable: {type: integer, description: Those of them that no other replica can heal}
         unreadable: {type: integer, description: Paths that the latest verification had to skip}
@@ -497,6 +518,10 @@ components:
              sources]
           additionalProperties: false
         next: {type: [string, "null"], format: date-time}
+        missing_mounts:
+          type: array
+          items: {type: string}
+          description: Where a disk with files of the tree is no longer mounted, as origin:path
         corrupt:
           type: array
           items:
@@ -507,7 +532,9 @@ components:
               size: {type: integer}
               sha256: {type: string, description: Expected content hash}
               found_sha256: {type: string}
-              status: {type: string, enum: [found, healing, waiting, unrecoverable, failed]}
+              status:
+                type: string
+                enum: [found, healing, waiting, undecided, unrecoverable, failed]
               reason: {type: [string, "null"]}
             required: [origin, path, size, sha256, found_sha256, status, reason]
             additionalProperties: false

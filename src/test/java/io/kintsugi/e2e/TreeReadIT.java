@@ -257,18 +257,18 @@ class TreeReadIT {
     assertThat(servedFrom(store, key)).isEqualTo("disk");
   }
 
-  /// The corruption keeps size and modification time, so a listing cannot detect it.
+  /// The write keeps size and modification time, so it may be an edit or damage.
   private static void assertCorruptReplicaIsNotServed(
       RunningNode node, NodeS3Client store, Path disk) throws Exception {
     var key = "photos/2026/a.jpg";
     awaitMatchingReplicas(node, key, 2);
     write(disk.resolve(key), "the sane photo");
-    assertThat(store.get(BUCKET, key)).asString().isEqualTo("the same photo");
-    await("corruption detected")
+    assertThatThrownBy(() -> store.get(BUCKET, key)).hasMessageContaining("mark-corrupt");
+    await("mismatch recorded")
         .atMost(TIMEOUT)
-        .until(
-            () -> file(node, key).path("copies").toString(),
-            copies -> copies.contains("\"origin\":\"disk\"") && copies.contains("corrupt"));
+        .until(() -> node.rest().get(TREE + "/verify").path("corrupt").size() == 1);
+    assertThatThrownBy(() -> store.get(BUCKET, key)).hasMessageContaining("mark-corrupt");
+    node.rest().post(TREE + "/mark-corrupt?key=" + key, "{}");
     assertThat(servedFrom(store, key)).isEqualTo("old");
     write(disk.resolve(key), "the same photo");
     awaitMatchingReplicas(node, key, 2);

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.common.filesystem.MountTable;
+import io.kintsugi.storage.driver.ServerProcess;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -15,11 +17,14 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Predicate;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.services.s3.model.S3Exception;
+import software.amazon.awssdk.services.s3.model.S3Object;
 
 /// Tests that corrupt files in a tree are detected, withheld and repaired from another replica, and
 /// that mirroring keeps replicas identical (B2, B10).
@@ -128,7 +133,64 @@ class TreeRepairIT {
       assertReplicasAreMirrored(node, primary, secondary);
       assertNewReplicaStaysPrivate(node, store, primary, secondary);
       assertPlantedFileDoesNotGetEtagOfUpload(node, store, primary, secondary);
+      assertEditIsServedOnceItsTimeChanges(store, primary);
+      assertUnmountedDiskIsUnknown(node, store, primary);
     }
+  }
+
+  private static void assertEditIsServedOnceItsTimeChanges(NodeS3Client store, Path primary)
+      throws Exception {
+    store.put(BUCKET, "vault", NodeS3Client.randomBytes(12, 4_000_000));
+    var file = primary.resolve("vault");
+    corrupt(file);
+    var edited = Files.readAllBytes(file);
+    assertThatThrownBy(() -> store.get(BUCKET, "vault")).isInstanceOf(SdkException.class);
+    Files.setLastModifiedTime(file, FileTime.from(MODIFIED_AT));
+    assertThat(store.get(BUCKET, "vault")).isEqualTo(edited);
+  }
+
+  private void assertUnmountedDiskIsUnknown(RunningNode node, NodeS3Client store, Path primary)
+      throws Exception {
+    var mountPoint = Files.createDirectories(primary.resolve("media/usb"));
+    var disk = temp.resolve("usb");
+    write(disk.resolve("a.jpg"), new byte[1]);
+    var rclone =
+        ServerProcess.start(
+            temp.resolve("rclone.log"),
+            "/usr/bin/rclone",
+            "mount",
+            "--config=" + temp.resolve("none"),
+            disk.toString(),
+            mountPoint.toString());
+    try {
+      rclone.await("nothing is mounted at " + mountPoint, () -> MountTable.isMounted(mountPoint));
+      assertThat(listKeys(store, "")).contains("media/usb/a.jpg");
+    } finally {
+      ServerProcess.run("", "/usr/bin/fusermount", "-u", "-z", mountPoint.toString());
+      rclone.kill();
+    }
+    assertUnavailable(() -> listKeys(store, ""));
+    assertUnavailable(() -> listKeys(store, "media/usb/"));
+    assertUnavailable(() -> store.get(BUCKET, "media/usb/a.jpg"));
+    assertThat(listKeys(store, "films/")).containsExactly("films/a.mkv");
+    Files.delete(mountPoint);
+    assertUnavailable(() ->
+        store.client().listObjectsV2(list -> list.bucket(BUCKET).prefix("media/").delimiter("/")));
+    assertThat(node.rest().get("/api/v1/durability/trees").at("/trees/0/finding").toString())
+        .contains("tree-disk-missing");
+
+    node.rest().post("/api/v1/origins/one/replace", "{}");
+    assertThat(listKeys(store, "")).contains("films/a.mkv").doesNotContain("media/usb/a.jpg");
+  }
+
+  private static List<String> listKeys(NodeS3Client store, String prefix) {
+    var page = store.client().listObjectsV2(list -> list.bucket(BUCKET).prefix(prefix));
+    return page.contents().stream().map(S3Object::key).toList();
+  }
+
+  private static void assertUnavailable(ThrowingCallable request) {
+    assertThatThrownBy(request)
+        .isInstanceOfSatisfying(S3Exception.class, e -> assertThat(e.statusCode()).isEqualTo(503));
   }
 
   private void assertPlantedFileDoesNotGetEtagOfUpload(
@@ -164,6 +226,14 @@ class TreeRepairIT {
     var corruptBytes = Files.readAllBytes(primary.resolve("films/a.mkv"));
     putTree(node, "heal");
     verify(node);
+    // The test's write has changed the ctime, as an edit would.
+    awaitMaintenance(
+        node,
+        "decision requested",
+        maintenance -> maintenance.at("/corrupt/0/status").asText().equals("undecided"));
+    assertThat(Files.readAllBytes(primary.resolve("films/a.mkv"))).isEqualTo(corruptBytes);
+    assertThatThrownBy(() -> store.get(BUCKET, "films/a.mkv")).hasMessageContaining("mark-corrupt");
+    node.rest().post(TREE + "/mark-corrupt?key=films/a.mkv", "{}");
     awaitMaintenance(
         node, "replica repaired", maintenance -> maintenance.path("corrupt").isEmpty());
     assertThat(Files.readAllBytes(primary.resolve("films/a.mkv"))).isEqualTo(film);

@@ -6,7 +6,9 @@ import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Queries `/proc/self/mountinfo`, which does not touch the mounts and so cannot hang on them.
@@ -64,6 +66,23 @@ public final class MountTable {
         .filter(entry -> path.startsWith(entry.mountPoint()))
         .reduce((holder, next) -> next.mountPoint().startsWith(holder.mountPoint()) ? next : holder)
         .orElse(null);
+  }
+
+  /// Returns the mount points below a directory, relative to it. It leaves out the mounts that come
+  /// and go on demand: snapshots of ZFS, and those inside a directory of the automounter.
+  public static Set<String> findBelow(Path directory, List<Entry> entries) {
+    var found = new HashSet<String>();
+    for (var entry : entries) {
+      var point = entry.mountPoint();
+      var parent = point.getParent();
+      if (parent != null && parent.startsWith(directory) && !point.toString().contains("/.zfs/")) {
+        var holder = findHolder(parent, entries);
+        if (holder == null || !holder.mount().type().equals("autofs")) {
+          found.add(directory.relativize(point).toString());
+        }
+      }
+    }
+    return found;
   }
 
   public static boolean isMounted(Path mountPoint) throws IOException {

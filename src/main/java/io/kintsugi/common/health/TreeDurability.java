@@ -27,6 +27,7 @@ public record TreeDurability(
     String name,
     List<String> origins,
     @JsonProperty("unreachable_origins") List<String> down,
+    @JsonProperty("missing_mounts") List<String> missingMounts,
     long corrupt,
     long unrecoverable,
     long unreadable,
@@ -51,6 +52,7 @@ public record TreeDurability(
         tree.name(),
         sources,
         sources.stream().filter(id -> !online.contains(id)).toList(),
+        maintenance.missingMounts(),
         corrupt.size(),
         corrupt.stream().filter(ReplicaHealState.UNRECOVERABLE::equals).count(),
         verification == null ? 0 : countUnreadable(tree, verification),
@@ -66,6 +68,7 @@ public record TreeDurability(
     var outage = copies > down.size() ? "tree-source-down" : "tree-incomplete";
     var counts = new LinkedHashMap<String, Long>();
     counts.put("tree-files-lost", unrecoverable);
+    counts.put("tree-disk-missing", (long) missingMounts.size());
     counts.put(down.size() < origins.size() ? outage : "tree-unreachable", (long) down.size());
     counts.put("tree-corrupt", corrupt);
     counts.put("tree-paths-skipped", unreadable);

@@ -52,7 +52,21 @@ public final class OriginFileReadContract {
       new RpcMethod<>(
           "origin.call.get-path-attributes.v1", GetPathAttributes.class, PathAttributes.class);
 
+  /// Lists the places below the root where a file system was mounted earlier and is not now.
+  public static final RpcMethod<ListMissingMounts, MountPoints> LIST_MISSING_MOUNTS =
+      new RpcMethod<>(
+          "origin.call.list-missing-mounts.v1", ListMissingMounts.class, MountPoints.class);
+
   public record ListFileOrigins() {}
+
+  public record ListMissingMounts() {}
+
+  /// Paths relative to the root of an origin.
+  public record MountPoints(List<String> paths) {
+    public MountPoints {
+      paths = List.copyOf(paths);
+    }
+  }
 
   /// Metadata that identifies a version of a file without reading it.
   ///

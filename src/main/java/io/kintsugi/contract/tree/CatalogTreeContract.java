@@ -1,8 +1,10 @@
 package io.kintsugi.contract.tree;
 
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.BlockChecksums;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
+import io.kintsugi.contract.origin.OriginFileReadContract.MountPoints;
 import io.kintsugi.contract.tree.TreeContract.PutTree;
 import io.kintsugi.contract.tree.TreeContract.Tree;
 import io.kintsugi.core.bus.RpcMethod;
@@ -38,6 +40,20 @@ public final class CatalogTreeContract {
   public static final RpcMethod<FileRoot, EmptyResponse> SAVE_FILE_ROOT =
       new RpcMethod<>("catalog.call.save-file-root.v1", FileRoot.class, EmptyResponse.class);
 
+  /// Adds to the mount points that are recorded for a file origin, and returns all of them.
+  public static final RpcMethod<RecordMountPoints, MountPoints> RECORD_MOUNT_POINTS =
+      new RpcMethod<>(
+          "catalog.call.record-mount-points.v1", RecordMountPoints.class, MountPoints.class);
+
+  /// Mount points to record, relative to the origin's root.
+  ///
+  /// @param forgetOthers whether they replace the recorded ones
+  public record RecordMountPoints(String originId, List<String> paths, boolean forgetOthers) {
+    public RecordMountPoints {
+      paths = List.copyOf(paths);
+    }
+  }
+
   public record LoadTrees() {}
 
   /// All trees, and the names of those that have pending write intents.
@@ -66,32 +82,107 @@ public final class CatalogTreeContract {
     }
   }
 
+  /// What is known about a file whose content changed while its size and modification time did not.
+  public enum Mismatch implements LabeledEnum {
+    /// Its tag shows that nothing has written to it, or an operator has said so.
+    CORRUPTION,
+    /// It may be damage or an edit, because its tag has changed or it has none.
+    UNEXPLAINED,
+    /// Unexplained, and a verification has reported that.
+    REPORTED
+  }
+
   /// The last known checksum of a file.
   ///
   /// @param sha256 the expected checksum in hex
   /// @param verified when the content last matched it
   /// @param corruptSha256 a different checksum read while size and modification time were
   ///   unchanged, or null
+  /// @param mismatch null exactly if `corruptSha256` is
   public record FileRecord(
       String originId,
       String path,
       Fingerprint fingerprint,
       String sha256,
       Instant verified,
-      @Nullable String corruptSha256) {}
+      @Nullable String corruptSha256,
+      @Nullable Mismatch mismatch) {
+    /// Creates the record of a file that is intact or certainly corrupt.
+    public FileRecord(
+        String originId,
+        String path,
+        Fingerprint fingerprint,
+        String sha256,
+        Instant verified,
+        @Nullable String corruptSha256) {
+      this(
+          originId,
+          path,
+          fingerprint,
+          sha256,
+          verified,
+          corruptSha256,
+          corruptSha256 == null ? null : Mismatch.CORRUPTION);
+    }
 
-  /// Stores the checksum of a file that was just read. If only the checksum differs from the
-  /// existing record, that record is retained and marked corrupt.
+    /// Returns whether a file has the recorded size and modification time.
+    public boolean appliesTo(Fingerprint file) {
+      return fingerprint.sizeBytes() == file.sizeBytes()
+          && fingerprint.modified().equals(file.modified());
+    }
+  }
+
+  /// Stores the checksum of a file that was just read.
   ///
   /// @param checksums of all blocks, or null if unknown
+  /// @param byVerification whether the result counts towards the report of a verification
   public record SaveFileRecord(
       String originId,
       String path,
       Fingerprint fingerprint,
       String sha256,
-      @Nullable BlockChecksums checksums) {
+      @Nullable BlockChecksums checksums,
+      boolean byVerification) {
+    public SaveFileRecord(
+        String originId,
+        String path,
+        Fingerprint fingerprint,
+        String sha256,
+        @Nullable BlockChecksums checksums) {
+      this(originId, path, fingerprint, sha256, checksums, false);
+    }
+
     public SaveFileRecord(String originId, String path, Fingerprint fingerprint, String sha256) {
       this(originId, path, fingerprint, sha256, null);
+    }
+
+    /// Returns the record that replaces `previous`. If the content has changed but size and
+    /// modification time have not, it keeps the expected checksum and notes the mismatch.
+    public FileRecord applyTo(@Nullable FileRecord previous, Instant now) {
+      return previous == null
+              || !previous.appliesTo(fingerprint)
+              || previous.sha256().equals(sha256)
+          ? new FileRecord(originId, path, fingerprint, sha256, now, null)
+          : new FileRecord(
+              originId,
+              path,
+              fingerprint,
+              previous.sha256(),
+              previous.verified(),
+              sha256,
+              explain(previous));
+    }
+
+    private Mismatch explain(FileRecord previous) {
+      var known = previous.mismatch();
+      var tag = fingerprint.tag();
+      boolean unwritten =
+          sha256.equals(previous.corruptSha256())
+              || (tag != null && tag.equals(previous.fingerprint().tag()));
+      if (unwritten && known != Mismatch.UNEXPLAINED) {
+        return known == null ? Mismatch.CORRUPTION : known;
+      }
+      return byVerification ? Mismatch.REPORTED : Mismatch.UNEXPLAINED;
     }
   }
 

@@ -24,11 +24,27 @@ public final class CatalogTreeVerificationContract {
       new RpcMethod<>(
           "catalog.call.list-corrupt-files.v1", ListCorruptFiles.class, FileRecords.class);
 
-  /// Stores the checksum of a file that was written but not read back. A later mismatch counts as
-  /// corruption.
+  /// Stores the checksum of a file that was written but not read back. Other content that is found
+  /// later counts as a mismatch.
   public static final RpcMethod<SaveFileRecord, FileRecord> SAVE_EXPECTED_CHECKSUM =
       new RpcMethod<>(
           "catalog.call.save-expected-checksum.v1", SaveFileRecord.class, FileRecord.class);
+
+  /// Declares the mismatch of a file to be corruption. Fails with CONFLICT unless its record still
+  /// has this fingerprint and this wrong checksum.
+  public static final RpcMethod<FileRecord, FileRecord> CONFIRM_CORRUPTION =
+      new RpcMethod<>("catalog.call.confirm-corruption.v1", FileRecord.class, FileRecord.class);
+
+  /// Journals one batch of the file records that are older than their journaling.
+  public static final RpcMethod<JournalFileRecords, JournaledFileRecords> JOURNAL_FILE_RECORDS =
+      new RpcMethod<>(
+          "catalog.call.journal-file-records.v1",
+          JournalFileRecords.class,
+          JournaledFileRecords.class);
+
+  public record JournalFileRecords() {}
+
+  public record JournaledFileRecords(int count) {}
 
   /// Saves the progress of a verification and acquires or renews its lease.
   ///

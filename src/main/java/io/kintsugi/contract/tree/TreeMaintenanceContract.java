@@ -32,6 +32,12 @@ public final class TreeMaintenanceContract {
               "tree.call.cancel-verification.v1", CancelVerification.class, MaintenanceStatus.class)
           .singleton();
 
+  /// Declares that the replicas of a key whose change is unexplained are corrupt, not edited. Fails
+  /// with CONFLICT if it has no replica that is known to have changed.
+  public static final RpcMethod<MarkCorrupt, MaintenanceStatus> MARK_CORRUPT =
+      new RpcMethod<>("tree.call.mark-corrupt.v1", MarkCorrupt.class, MaintenanceStatus.class)
+          .singleton();
+
   public static final RpcMethod<GetMaintenanceStatus, MaintenanceStatus> GET_MAINTENANCE_STATUS =
       new RpcMethod<>(
               "tree.call.get-maintenance-status.v1",
@@ -91,6 +97,8 @@ public final class TreeMaintenanceContract {
 
   public record CancelVerification(String bucket) {}
 
+  public record MarkCorrupt(String bucket, String key) {}
+
   public record GetMaintenanceStatus(String bucket) {}
 
   /// The current maintenance state of a tree.
@@ -99,13 +107,17 @@ public final class TreeMaintenanceContract {
   /// @param nextVerification null if none is scheduled
   /// @param mirroring the latest mirror pass since the node started, or null
   /// @param completedMirroring the latest of those passes that went through the whole tree, or null
+  /// @param missingMounts where a disk with files of the tree is no longer mounted, as
+  ///   `origin:path`
   public record MaintenanceStatus(
       @Nullable Verification verification,
       @Nullable Instant nextVerification,
       List<CorruptReplica> corruptReplicas,
       @Nullable MirrorProgress mirroring,
-      @Nullable MirrorProgress completedMirroring) {
+      @Nullable MirrorProgress completedMirroring,
+      List<String> missingMounts) {
     public MaintenanceStatus {
+      missingMounts = List.copyOf(missingMounts);
       corruptReplicas = List.copyOf(corruptReplicas);
     }
   }
@@ -237,6 +249,8 @@ public final class TreeMaintenanceContract {
     HEALING,
     /// Blocked by an unreachable origin or a pending write.
     WAITING,
+    /// The change may be an edit, so an operator must decide.
+    UNDECIDED,
     /// No intact replica exists.
     UNRECOVERABLE,
     FAILED,

@@ -48,6 +48,7 @@ public enum ChangeKind {
   ORIGIN_SAVED(OriginSaved.class),
   ORIGIN_DROPPED(OriginReference.class),
   TREE_OBJECT_SAVED(TreeObjectSaved.class),
+  TREE_FILE_SAVED(TreeChanges.TreeFileSaved.class),
   WRITE_INTENT_RETAINED(IntentRetained.class),
   WRITE_INTENT_COMPLETED(IntentCompleted.class),
   BUCKET_DOCUMENT_SET(BucketDocumentSet.class),

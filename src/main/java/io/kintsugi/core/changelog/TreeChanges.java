@@ -42,6 +42,17 @@ public final class TreeChanges {
       List<Instant> modifiedTimes,
       boolean pending) {}
 
+  /// A row of `tree_file`, without the block checksums, which can be computed from a file that has
+  /// the hash.
+  public record TreeFileSaved(
+      String originId,
+      String path,
+      StoredFingerprint fingerprint,
+      String sha256,
+      Instant verified,
+      @Nullable String corruptSha256,
+      @Nullable String mismatch) {}
+
   /// A write or delete that has not reached all replicas. It is also the column
   /// `tree_write_intent.prior`.
   public record IntentRetained(

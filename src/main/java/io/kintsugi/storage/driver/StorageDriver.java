@@ -10,6 +10,7 @@ import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -207,6 +208,12 @@ public interface StorageDriver extends AutoCloseable {
   /// has not, or null.
   default @Nullable String findMissingMount() {
     return null;
+  }
+
+  /// Returns the paths below the root at which this machine has mounted other file systems. It does
+  /// not touch them, so it cannot hang.
+  default Set<String> listMountPoints() throws DriverException {
+    return Set.of();
   }
 
   /// Durably creates the root and any missing parents.

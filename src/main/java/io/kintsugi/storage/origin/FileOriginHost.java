@@ -3,6 +3,7 @@ package io.kintsugi.storage.origin;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginFileReadContract;
+import io.kintsugi.contract.origin.OriginFileReadContract.MountPoints;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.config.OriginConfig;
 import io.kintsugi.storage.origin.file.FileHasher;
@@ -37,6 +38,9 @@ final class FileOriginHost extends AbstractOriginHost<FileOrigin> {
     var lister = new FileLister(origin);
     bus.handle(OriginFileReadContract.LIST_FILES.at(id), lister::list);
     bus.handle(OriginFileReadContract.FIND_FILE.at(id), lister::find);
+    bus.handle(
+        OriginFileReadContract.LIST_MISSING_MOUNTS.at(id),
+        _ -> origin.mounts().findMissing().map(MountPoints::new));
     bus.handle(OriginFileReadContract.GET_PATH_ATTRIBUTES.at(id), lister::getAttributes);
     bus.handle(
         OriginFileReadContract.READ_FILE.at(id),

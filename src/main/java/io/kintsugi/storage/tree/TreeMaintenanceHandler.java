@@ -8,6 +8,7 @@ import io.kintsugi.contract.tree.TreeMaintenanceContract.CorruptReplica;
 import io.kintsugi.contract.tree.TreeMaintenanceContract.MaintenanceStatus;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.storage.tree.maintenance.CorruptReplicaRegistry;
+import io.kintsugi.storage.tree.maintenance.MissingMountFinder;
 import io.kintsugi.storage.tree.maintenance.ReplicaHealer;
 import io.kintsugi.storage.tree.maintenance.ReplicaSynchronizer;
 import io.kintsugi.storage.tree.maintenance.TreeVerifier;
@@ -30,6 +31,7 @@ final class TreeMaintenanceHandler {
   private final ReplicaHealer healer;
   private final CorruptReplicaRegistry corruptReplicas;
   private final ReplicaSynchronizer synchronizer;
+  private final MissingMountFinder missingMounts;
 
   TreeMaintenanceHandler(
       RuntimeEnvironment env,
@@ -37,7 +39,9 @@ final class TreeMaintenanceHandler {
       TreeVerifier verifier,
       ReplicaHealer healer,
       CorruptReplicaRegistry corruptReplicas,
-      ReplicaSynchronizer synchronizer) {
+      ReplicaSynchronizer synchronizer,
+      MissingMountFinder missingMounts) {
+    this.missingMounts = missingMounts;
     this.env = env;
     this.registry = registry;
     this.verifier = verifier;
@@ -56,7 +60,7 @@ final class TreeMaintenanceHandler {
                 .compose(tree ->
                     verifier
                         .verify(tree)
-                        .map(_ -> {
+                        .compose(_ -> {
                           healer.retryNow();
                           synchronizer.syncNow(tree);
                           return maintenanceStatus(tree);
@@ -66,20 +70,31 @@ final class TreeMaintenanceHandler {
         request ->
             registry
                 .find(request.bucket())
-                .compose(tree -> verifier.cancel(tree).map(_ -> maintenanceStatus(tree))));
+                .compose(tree -> verifier.cancel(tree).compose(_ -> maintenanceStatus(tree))));
+    bus.handle(
+        TreeMaintenanceContract.MARK_CORRUPT,
+        request ->
+            registry
+                .find(request.bucket())
+                .compose(tree ->
+                    healer.markCorrupt(tree, request.key()).compose(_ -> maintenanceStatus(tree))));
     bus.handle(
         TreeMaintenanceContract.GET_MAINTENANCE_STATUS,
-        request -> registry.find(request.bucket()).map(this::maintenanceStatus));
+        request -> registry.find(request.bucket()).compose(this::maintenanceStatus));
     bus.handle(TreeMaintenanceContract.STATUS, _ -> Future.succeededFuture(status()));
   }
 
-  private MaintenanceStatus maintenanceStatus(Tree tree) {
-    return new MaintenanceStatus(
-        verifier.progress(tree),
-        verifier.nextVerification(tree),
-        corruptReplicasOf(tree),
-        synchronizer.progress(tree),
-        synchronizer.completedPass(tree));
+  private Future<MaintenanceStatus> maintenanceStatus(Tree tree) {
+    return missingMounts
+        .find(tree)
+        .map(missing ->
+            new MaintenanceStatus(
+                verifier.progress(tree),
+                verifier.nextVerification(tree),
+                corruptReplicasOf(tree),
+                synchronizer.progress(tree),
+                synchronizer.completedPass(tree),
+                missing));
   }
 
   private List<CorruptReplica> corruptReplicasOf(Tree tree) {

@@ -23,6 +23,8 @@ import io.kintsugi.storage.tree.lookup.TreeMetadataService;
 import io.kintsugi.storage.tree.maintenance.BackgroundFileHasher;
 import io.kintsugi.storage.tree.maintenance.CorruptReplicaRegistry;
 import io.kintsugi.storage.tree.maintenance.FileSyncClient;
+import io.kintsugi.storage.tree.maintenance.HashJournalBackfill;
+import io.kintsugi.storage.tree.maintenance.MissingMountFinder;
 import io.kintsugi.storage.tree.maintenance.ReplicaHealer;
 import io.kintsugi.storage.tree.maintenance.ReplicaSynchronizer;
 import io.kintsugi.storage.tree.maintenance.ReplicaVerifier;
@@ -175,13 +177,20 @@ public final class TreeVerticle extends FeatureVerticle<TreeVerticle.Settings> {
                       syncClient,
                       corruptReplicas);
               new TreeMaintenanceHandler(
-                      term, registry, verifier, healer, corruptReplicas, synchronizer)
+                      term,
+                      registry,
+                      verifier,
+                      healer,
+                      corruptReplicas,
+                      synchronizer,
+                      new MissingMountFinder(term, origins))
                   .register();
               registerWriteHandlers(
                   term, registry, origins, locator, keyQueue, metadataCache, limiter);
               verifier.start(tickMillis);
               healer.start();
               StagedUploadCleaner.start(term);
+              HashJournalBackfill.start(term);
               synchronizer.start(tickMillis);
               return Future.succeededFuture();
             });

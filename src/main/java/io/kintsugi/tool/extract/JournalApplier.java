@@ -208,6 +208,7 @@ final class JournalApplier {
           ORIGIN_SAVED,
           ORIGIN_DROPPED,
           TREE_OBJECT_SAVED,
+          TREE_FILE_SAVED,
           WRITE_INTENT_RETAINED,
           WRITE_INTENT_COMPLETED,
           BUCKET_DOCUMENT_SET,

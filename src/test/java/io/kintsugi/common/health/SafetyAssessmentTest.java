@@ -121,7 +121,8 @@ public class SafetyAssessmentTest {
     var all = List.of("x", "y");
     var replicas = copies == 0 ? null : new TreeDurability.Replicas(5, copies, 0, 0);
     assessment.addTree(
-        new TreeDurability("t", all, all.subList(0, down), corrupt, lost, 0, false, AT, replicas));
+        new TreeDurability(
+            "t", all, all.subList(0, down), List.of(), corrupt, lost, 0, false, AT, replicas));
     assertThat(codes()).containsExactly(code);
     assertThat(assessment.toVerdict().summary()).doesNotContain("Your data");
   }

@@ -274,6 +274,7 @@ public final class RestBusStubs {
         TreeMaintenanceContract.STATUS, _ -> new SubsystemStatus("trees", RunState.IDLE, AT, null));
     stub(TreeMaintenanceContract.GET_MAINTENANCE_STATUS, _ -> TreeMaintenanceSamples.ALL);
     stub(TreeMaintenanceContract.CANCEL_VERIFICATION, _ -> TreeMaintenanceSamples.ALL);
+    stub(TreeMaintenanceContract.MARK_CORRUPT, _ -> TreeMaintenanceSamples.ALL);
     stub(TreeMaintenanceContract.VERIFY_TREE, _ -> TreeMaintenanceSamples.ALL);
     stub(GcContract.STATUS, _ -> new SubsystemStatus("gc", RunState.IDLE, AT, null));
     stub(MetricsContract.STATUS, _ -> new SubsystemStatus("metrics", RunState.RUNNING, AT, null));

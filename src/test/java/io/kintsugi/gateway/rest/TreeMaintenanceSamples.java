@@ -60,7 +60,8 @@ final class TreeMaintenanceSamples {
                   ReplicaHealState.UNRECOVERABLE,
                   "No other replica has the expected content")),
           new MirrorProgress(AT, AT, 9, 2, 1000, 100, 1200, 1, "nas: full"),
-          null);
+          null,
+          List.of());
 
   private TreeMaintenanceSamples() {}
 }

@@ -16,8 +16,10 @@ import io.kintsugi.contract.tree.CatalogTreeContract.FindFileRecords;
 import io.kintsugi.contract.tree.CatalogTreeContract.GetBlockChecksums;
 import io.kintsugi.contract.tree.CatalogTreeContract.GetFileRoot;
 import io.kintsugi.contract.tree.CatalogTreeContract.LoadTrees;
+import io.kintsugi.contract.tree.CatalogTreeContract.Mismatch;
 import io.kintsugi.contract.tree.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.tree.CatalogTreeVerificationContract;
+import io.kintsugi.contract.tree.CatalogTreeVerificationContract.JournalFileRecords;
 import io.kintsugi.contract.tree.CatalogTreeVerificationContract.ListCorruptFiles;
 import io.kintsugi.contract.tree.CatalogTreeVerificationContract.LoadVerifications;
 import io.kintsugi.contract.tree.CatalogTreeVerificationContract.SaveVerification;
@@ -156,6 +158,48 @@ class CatalogTreeIT {
             CatalogTreeContract.FIND_FILE_RECORDS,
             new FindFileRecords(List.of(new FileName("nas", "a/k"), new FileName("nas", "a\0"))));
     assertThat(found.records()).containsExactly(later);
+  }
+
+  @Test
+  void mismatchIsCorruptionOnlyIfTheTagShowsNoWrite() {
+    var hashed = new Fingerprint(5, TIME, "t-1");
+    var touched = new Fingerprint(5, TIME, "t-2");
+    record(hashed, CHECKSUM);
+    assertThat(record(hashed, OTHER_CHECKSUM).mismatch()).isEqualTo(Mismatch.CORRUPTION);
+    assertThat(record(touched, OTHER_CHECKSUM).mismatch())
+        .as("chmod of a corrupt file")
+        .isEqualTo(Mismatch.CORRUPTION);
+
+    record(hashed, CHECKSUM);
+    record(touched, OTHER_CHECKSUM);
+    var seen = record(touched, OTHER_CHECKSUM);
+    assertThat(seen.mismatch()).isEqualTo(Mismatch.UNEXPLAINED);
+    assertThat(catalog.call(CatalogTreeVerificationContract.CONFIRM_CORRUPTION, seen).mismatch())
+        .isEqualTo(Mismatch.CORRUPTION);
+    assertThat(record(hashed, "3".repeat(64)).mismatch())
+        .as("edit of a corrupt file")
+        .isEqualTo(Mismatch.UNEXPLAINED);
+    assertFails(FailureCode.CONFLICT, CatalogTreeVerificationContract.CONFIRM_CORRUPTION, seen);
+  }
+
+  @Test
+  void eachHashIsJournaledOnceEvenIfItPredatesTheUpgrade() {
+    var changes = "SELECT count(*) FROM change WHERE kind = 'tree-file-saved'";
+    record(new Fingerprint(5, TIME, "t"), CHECKSUM);
+    record(new Fingerprint(5, TIME, "t"), CHECKSUM);
+    assertThat(catalog.sql(changes)).isEqualTo(1);
+
+    catalog.sql("UPDATE tree_file SET journaled = false");
+    for (int count : new int[] {1, 0}) {
+      assertThat(
+              catalog
+                  .call(
+                      CatalogTreeVerificationContract.JOURNAL_FILE_RECORDS,
+                      new JournalFileRecords())
+                  .count())
+          .isEqualTo(count);
+    }
+    assertThat(catalog.sql(changes)).isEqualTo(2);
   }
 
   private CatalogTreeContract.FileRecord record(Fingerprint fingerprint, String sha256) {

@@ -45,11 +45,14 @@ import io.kintsugi.contract.origin.CatalogRegistryContract.SaveDefinition;
 import io.kintsugi.contract.origin.CatalogRegistryContract.SaveDrain;
 import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionRule;
+import io.kintsugi.contract.tree.CatalogTreeContract;
 import io.kintsugi.contract.tree.CatalogTreeContract.DropTree;
+import io.kintsugi.contract.tree.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract.SaveTreeObject;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract.TreeObject;
 import io.kintsugi.contract.tree.TreeContract.ConflictPolicy;
@@ -58,6 +61,7 @@ import io.kintsugi.contract.tree.TreeContract.Source;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.vertx.core.json.JsonObject;
 import java.sql.SQLException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -71,6 +75,7 @@ class JournaledSettingsIT {
       SELECT 'policy ' || r::text FROM policy r
       UNION ALL SELECT 'tree ' || r::text FROM tree r
       UNION ALL SELECT 'tree_object ' || r::text FROM tree_object r
+      UNION ALL SELECT 'tree_file ' || r::text FROM tree_file r
       UNION ALL SELECT 'bucket_document ' || r::text FROM bucket_document r
       UNION ALL SELECT 'bucket ' || name || settings::text FROM bucket
       UNION ALL SELECT 'origin_definition ' || r::text FROM origin_definition r
@@ -96,6 +101,7 @@ class JournaledSettingsIT {
       original.call(
           SET_BUCKET_DOCUMENT, new SetBucketDocument(name, BucketDocumentKind.POLICY, name));
       addOrigin(name);
+      saveHash(name, "1");
       createBucketWithRule("bucket-" + name);
     }
     original.call(SAVE_POLICY_ROW, new SavePolicyRow("scan", "{}", 0));
@@ -103,7 +109,7 @@ class JournaledSettingsIT {
     var atSnapshot = dump(original);
     assertThat(atSnapshot.stream().map(row -> row.substring(0, row.indexOf(' '))).distinct())
         .as("tables with rows")
-        .hasSize(8);
+        .hasSize(9);
 
     original.call(SAVE_POLICY_ROW, new SavePolicyRow("scan", "{\"a\":1}", 1));
     original.call(
@@ -115,6 +121,7 @@ class JournaledSettingsIT {
     original.call(DROP_TREE, new DropTree("renewed"));
     createTree("renewed");
     addFile("renewed", "new");
+    saveHash("kept", "2");
     original.call(SAVE_DEFINITION, new SaveDefinition(definition("kept", "moved"), null, 1));
     original.call(SAVE_DRAIN, new SaveDrain("kept", DrainState.PAUSED, null));
     original.call(SAVE_DRAIN, new SaveDrain("renewed", null, null));
@@ -252,5 +259,12 @@ class JournaledSettingsIT {
       }
     }
     return dump;
+  }
+
+  private void saveHash(String originId, String digit) {
+    var fingerprint = new Fingerprint(5, Instant.EPOCH, digit);
+    original.call(
+        CatalogTreeContract.SAVE_FILE_RECORD,
+        new SaveFileRecord(originId, "k", fingerprint, digit.repeat(64)));
   }
 }

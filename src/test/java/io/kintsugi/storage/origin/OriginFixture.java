@@ -42,6 +42,7 @@ import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
+import io.kintsugi.contract.origin.OriginFileReadContract.MountPoints;
 import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRegistryContract;
@@ -77,9 +78,11 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
@@ -112,6 +115,7 @@ public final class OriginFixture {
   final List<String> saves = new CopyOnWriteArrayList<>();
   final List<OriginState> changes = new CopyOnWriteArrayList<>();
   final Map<String, String> roots = new ConcurrentHashMap<>();
+  private final Map<String, Set<String>> mountPoints = new ConcurrentHashMap<>();
   final List<Damage> damages = new CopyOnWriteArrayList<>();
   final OriginFakeSessions sessions = new OriginFakeSessions();
   final OriginFakeRegistry registry = new OriginFakeRegistry(rows);
@@ -172,6 +176,16 @@ public final class OriginFixture {
           root -> {
             roots.put(root.originId(), String.valueOf(root.identity()));
             return Future.succeededFuture(new EmptyResponse());
+          });
+      bus.handle(
+          CatalogTreeContract.RECORD_MOUNT_POINTS,
+          request -> {
+            var paths = mountPoints.computeIfAbsent(request.originId(), _ -> new HashSet<>());
+            if (request.forgetOthers()) {
+              paths.clear();
+            }
+            paths.addAll(request.paths());
+            return Future.succeededFuture(new MountPoints(List.copyOf(paths)));
           });
       bus.handle(
           CatalogLeaseContract.CHECK_LEASE_EPOCH,

@@ -16,6 +16,7 @@ import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileReadContract.FoundFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFiles;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListedFile;
+import io.kintsugi.contract.origin.OriginFileReadContract.MountPoints;
 import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.UnreadablePath;
@@ -59,13 +60,17 @@ import org.jspecify.annotations.Nullable;
 public final class FakeFileOrigins {
   public static final Instant AT = Instant.parse("2026-01-01T00:00:00.000000001Z");
 
-  public record FakeFile(Buffer content, Instant modified) {
+  public record FakeFile(Buffer content, Instant modified, @Nullable String tag) {
+    FakeFile(Buffer content, Instant modified) {
+      this(content, modified, "t");
+    }
+
     byte[] bytes() {
       return content.getBytes();
     }
 
     Fingerprint fingerprint() {
-      return new Fingerprint(content.length(), modified, null);
+      return new Fingerprint(content.length(), modified, tag);
     }
   }
 
@@ -103,6 +108,8 @@ public final class FakeFileOrigins {
     /// Error messages by path. Directory paths end in `/`.
     public final Map<String, String> unreadable = new ConcurrentSkipListMap<>(Utf8Order.COMPARATOR);
 
+    volatile List<String> missingMounts = List.of();
+
     public final Set<String> missingDirectories = ConcurrentHashMap.newKeySet();
 
     /// Hashing blocks until this future completes.
@@ -123,6 +130,14 @@ public final class FakeFileOrigins {
       return path.endsWith("/") ? path : path + "/";
     }
 
+    /// Changes a file as a program that restores its modification time does.
+    ///
+    /// @param tag null for a backend without tags
+    public void edit(String path, String text, @Nullable String tag) {
+      files.put(path, new FakeFile(Buffer.buffer(text), AT, tag));
+    }
+
+    /// Keeps the tag, so other content of the same size is corruption.
     public void put(String path, String text) {
       put(path, text.getBytes(java.nio.charset.StandardCharsets.UTF_8), AT);
     }
@@ -231,28 +246,7 @@ public final class FakeFileOrigins {
       checksums.put(request.sha256(), request.checksums());
     }
     var name = new FileName(request.originId(), request.path());
-    var before = records.get(name);
-    boolean corrupt =
-        before != null
-            && before.fingerprint().sizeBytes() == request.fingerprint().sizeBytes()
-            && before.fingerprint().modified().equals(request.fingerprint().modified())
-            && !before.sha256().equals(request.sha256());
-    var record =
-        before != null && corrupt
-            ? new FileRecord(
-                request.originId(),
-                request.path(),
-                request.fingerprint(),
-                before.sha256(),
-                before.verified(),
-                request.sha256())
-            : new FileRecord(
-                request.originId(),
-                request.path(),
-                request.fingerprint(),
-                request.sha256(),
-                env.clock().instant(),
-                null);
+    var record = request.applyTo(records.get(name), env.clock().instant());
     records.put(name, record);
     return record;
   }
@@ -350,6 +344,9 @@ public final class FakeFileOrigins {
                       hashed.add(id + " " + request.path());
                       return hash(bytes);
                     })));
+    bus.handle(
+        OriginFileReadContract.LIST_MISSING_MOUNTS.at(id),
+        _ -> Future.succeededFuture(new MountPoints(origin.missingMounts)));
     bus.handle(
         OriginFileReadContract.GET_PATH_ATTRIBUTES.at(id),
         _ -> respond(origin, () -> PathAttributes.NONE));

@@ -82,6 +82,20 @@ public final class FakeTreeMaintenance {
     bus.handle(
         CatalogTreeVerificationContract.SAVE_EXPECTED_CHECKSUM,
         request -> Future.succeededFuture(expect(request)));
+    bus.handle(
+        CatalogTreeVerificationContract.CONFIRM_CORRUPTION,
+        seen -> {
+          var record =
+              new FileRecord(
+                  seen.originId(),
+                  seen.path(),
+                  seen.fingerprint(),
+                  seen.sha256(),
+                  seen.verified(),
+                  seen.corruptSha256());
+          files.records.put(new FileName(seen.originId(), seen.path()), record);
+          return Future.succeededFuture(record);
+        });
     bus.subscribe(TreeMaintenanceContract.CORRUPTION_FOUND, corruptionEvents::add);
     bus.subscribe(TreeMaintenanceContract.REPLICA_REPAIRED, repairEvents::add);
   }

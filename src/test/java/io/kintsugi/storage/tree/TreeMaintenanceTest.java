@@ -30,9 +30,12 @@ import io.kintsugi.core.KintsugiException;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /// Tests verification, healing and mirroring of trees against fakes (B2, B10).
 @Timeout(60)
@@ -386,5 +389,36 @@ class TreeMaintenanceTest extends TreeMaintenanceFixture {
             Objects.requireNonNull(Objects.requireNonNull(result.verification()).ended())
                 .plusSeconds(3_600));
     assertThat(result.corruptReplicas()).extracting(CorruptReplica::path).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"t, later", ","})
+  void changeThatMayBeAnEditIsLeftAloneUntilMarkedCorrupt(
+      @Nullable String tag, @Nullable String newTag) {
+    addOrigin("a").edit("k", "right", tag);
+    addOrigin("b").put("k", "right");
+    createTree(EQUAL, new Source("a", "", 10), new Source("b", "", 20));
+    verify();
+    var markCorrupt = new TreeMaintenanceContract.MarkCorrupt("b-1", "k");
+    assertThatThrownBy(() -> request(TreeMaintenanceContract.MARK_CORRUPT, markCorrupt))
+        .hasMessageContaining("Verify the tree first");
+
+    files.origin("a").edit("k", "newer", newTag);
+    verify();
+    verify();
+    awaitCondition(() -> corruptionStates(status()).equals(List.of("a undecided")));
+    assertThat(maintenance.syncRequests).isEmpty();
+    assertThat(relation("k", "b")).isNotEqualTo(ReplicaRelation.CHOSEN);
+
+    request(TreeMaintenanceContract.MARK_CORRUPT, markCorrupt);
+    awaitCondition(() -> text("a", "k").equals("right"));
+  }
+
+  @Test
+  void statusNamesOnlyTheMissingDisksOfTheTree() {
+    addOrigin("a").missingMounts =
+        List.of("other/usb", "photos/usb", "photos/lost+found", "photos2");
+    createTree(OFF, new Source("a", "photos", 10));
+    assertThat(status().missingMounts()).containsExactly("a:photos/usb");
   }
 }

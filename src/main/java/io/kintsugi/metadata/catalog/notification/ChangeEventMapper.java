@@ -118,6 +118,7 @@ final class ChangeEventMapper {
           ORIGIN_RECOVERED,
           ORIGIN_SAVED,
           ORIGIN_DROPPED,
+          TREE_FILE_SAVED,
           WRITE_INTENT_RETAINED,
           WRITE_INTENT_COMPLETED,
           BUCKET_DOCUMENT_SET,

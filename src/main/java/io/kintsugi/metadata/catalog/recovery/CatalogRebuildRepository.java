@@ -69,7 +69,7 @@ public final class CatalogRebuildRepository {
                origin_outage, scan, scan_issue, coverage, pack_coverage, origin_fault,
                bucket_document, tree, tree_write_intent, orphan_candidate, heal_task, heal_damage,
                heal_request, heal_request_task, tree_object, bucket_usage, journaled_row,
-               notification_cursor, notification_outbox, notification_status, quota_garbage
+               notification_cursor, notification_outbox, notification_status, quota_garbage, tree_file
       RESTART IDENTITY CASCADE
       """;
 

@@ -31,6 +31,7 @@ import io.kintsugi.core.changelog.ShardChanges.LocationsMoved;
 import io.kintsugi.core.changelog.ShardChanges.SegmentRestriped;
 import io.kintsugi.core.changelog.TreeChanges.IntentCompleted;
 import io.kintsugi.core.changelog.TreeChanges.IntentRetained;
+import io.kintsugi.core.changelog.TreeChanges.TreeFileSaved;
 import io.kintsugi.core.changelog.TreeChanges.TreeObjectSaved;
 import io.kintsugi.metadata.catalog.bucket.BucketDocumentRepository;
 import io.kintsugi.metadata.catalog.bucket.BucketRepository;
@@ -49,6 +50,7 @@ import io.kintsugi.metadata.catalog.object.RetainedVersionPurger;
 import io.kintsugi.metadata.catalog.object.VersionAttributeUpdater;
 import io.kintsugi.metadata.catalog.origin.OriginDefinitionRepository;
 import io.kintsugi.metadata.catalog.origin.OriginOutageRepository;
+import io.kintsugi.metadata.catalog.tree.FileMetadataRepository;
 import io.kintsugi.metadata.catalog.tree.TreeObjectRepository;
 import io.kintsugi.metadata.catalog.tree.TreeRepository;
 import io.kintsugi.metadata.catalog.tree.WriteIntentRepository;
@@ -185,6 +187,7 @@ public final class ChangeReplayer {
           OriginDefinitionRepository.drop(tx, decode(change, OriginReference.class));
       case TREE_OBJECT_SAVED ->
           TreeObjectRepository.replay(tx, decode(change, TreeObjectSaved.class));
+      case TREE_FILE_SAVED -> FileMetadataRepository.put(tx, decode(change, TreeFileSaved.class));
       case WRITE_INTENT_RETAINED ->
           WriteIntentRepository.replay(tx, decode(change, IntentRetained.class));
       case WRITE_INTENT_COMPLETED ->

@@ -181,6 +181,9 @@ final class SnapshotCursor {
     var table = unreadTables.element();
     var filter =
         table.equals("tree_write_intent") ? "(row_json::json ->> 'journaled')::bool" : "true";
+    // The block checksums of a large file would not fit into a record, and can be computed again.
+    var row =
+        table.equals("tree_file") ? "(row_json::jsonb - 'block_checksums')::text" : "row_json";
     var sql =
         """
         SELECT pg_relation_size('%1$s') / current_setting('block_size')::int;
@@ -189,14 +192,14 @@ final class SnapshotCursor {
           SELECT DISTINCT ON (address) address, row_json FROM snapshot_change
            WHERE source = '%1$s'::regclass AND address >= '(%2$s,0)' AND address < '(%3$s,0)'
              AND NOT pg_visible_in_snapshot(writer, '%4$s') ORDER BY address, number)
-        SELECT row_json FROM (
+        SELECT %6$s FROM (
           SELECT row_json FROM changed WHERE row_json IS NOT NULL
           UNION ALL
           SELECT row_to_json(r)::text FROM %1$s r WHERE ctid >= '(%2$s,0)' AND ctid < '(%3$s,0)'
              AND NOT EXISTS (SELECT FROM changed c WHERE c.address = r.ctid)) kept
          WHERE %5$s
         """
-            .formatted(table, nextBlock, nextBlock + rangeBlocks, visibility, filter);
+            .formatted(table, nextBlock, nextBlock + rangeBlocks, visibility, filter, row);
     return execute(sql)
         .map(rows -> {
           tableBlocks = nextBlock == 0 ? rows.iterator().next().getLong(0) : tableBlocks;

@@ -45,6 +45,7 @@ public final class SnapshotRepository {
           CatalogJournalContract.JOURNALED_ROW_TABLE,
           "tree_write_intent",
           "tree_object",
+          "tree_file",
           "gc_stats");
 
   private static final int MAX_PAGE_SIZE = 10_000;

@@ -11,6 +11,7 @@ import io.kintsugi.contract.tree.CatalogTreeVerificationContract;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
+import io.vertx.core.Future;
 
 /// Registers the methods for trees, their files and their write intents.
 public final class CatalogTreeHandlers {
@@ -31,12 +32,34 @@ public final class CatalogTreeHandlers {
     dispatcher.handle(CatalogTreeContract.LOAD_TREES, CHECK_FENCE, trees::load);
     var files = new FileMetadataRepository(databases.general());
     dispatcher.handle(CatalogTreeContract.FIND_FILE_RECORDS, CHECK_FENCE, files::find);
-    dispatcher.handle(CatalogTreeContract.SAVE_FILE_RECORD, CHECK_FENCE, files::save);
+    var changeLog = dispatcher.changeLog();
+    dispatcher.handle(
+        CatalogTreeContract.SAVE_FILE_RECORD,
+        JOURNAL_ASYNC,
+        request ->
+            files
+                .save(request)
+                .compose(saved ->
+                    saved.mismatch() == null
+                        ? Future.succeededFuture(saved)
+                        : changeLog.awaitJournal(saved)));
+    dispatcher.handle(
+        CatalogTreeVerificationContract.CONFIRM_CORRUPTION, JOURNAL_SYNC, files::confirmCorruption);
+    dispatcher.handle(
+        CatalogTreeVerificationContract.JOURNAL_FILE_RECORDS,
+        JOURNAL_ASYNC,
+        files::journalOlderRecords);
     dispatcher.handle(
         CatalogTreeContract.GET_BLOCK_CHECKSUMS, CHECK_FENCE, files::getBlockChecksums);
     var verifications = new TreeVerificationRepository(databases.general());
+    // The hashes of a verification that is reported as complete must survive a rebuild.
     dispatcher.handle(
-        CatalogTreeVerificationContract.SAVE_VERIFICATION, CHECK_FENCE, verifications::save);
+        CatalogTreeVerificationContract.SAVE_VERIFICATION,
+        CHECK_FENCE,
+        request ->
+            request.verification().hasCompleted()
+                ? changeLog.awaitJournal(request).compose(verifications::save)
+                : verifications.save(request));
     dispatcher.handle(
         CatalogTreeVerificationContract.LOAD_VERIFICATIONS, CHECK_FENCE, verifications::load);
     dispatcher.handle(
@@ -45,16 +68,18 @@ public final class CatalogTreeHandlers {
         verifications::listCorrupt);
     dispatcher.handle(
         CatalogTreeVerificationContract.SAVE_EXPECTED_CHECKSUM,
-        CHECK_FENCE,
-        verifications::saveExpectedChecksum);
+        JOURNAL_ASYNC,
+        files::saveExpectedChecksum);
     dispatcher.handle(CatalogTreeContract.GET_FILE_ROOT, IGNORE_FENCE, files::getRoot);
     dispatcher.handle(CatalogTreeContract.SAVE_FILE_ROOT, IGNORE_FENCE, files::saveRoot);
+    var mounts = new MountPointRepository(databases.general());
+    dispatcher.handle(CatalogTreeContract.RECORD_MOUNT_POINTS, JOURNAL_ASYNC, mounts::record);
   }
 
   private static void registerWrites(CatalogDispatcher dispatcher, CatalogDatabases databases) {
     var treeObjects = new TreeObjectRepository(databases.general());
     dispatcher.handle(CatalogTreeObjectContract.FIND_TREE_OBJECTS, CHECK_FENCE, treeObjects::find);
-    dispatcher.handle(CatalogTreeObjectContract.SAVE_TREE_OBJECT, JOURNAL_ASYNC, treeObjects::save);
+    dispatcher.handle(CatalogTreeObjectContract.SAVE_TREE_OBJECT, JOURNAL_SYNC, treeObjects::save);
     var intents = new WriteIntentRepository(databases.general());
     dispatcher.handle(CatalogWriteIntentContract.OPEN_WRITE_INTENT, CHECK_FENCE, intents::open);
     dispatcher.handle(CatalogWriteIntentContract.FIND_WRITE_INTENTS, CHECK_FENCE, intents::find);
@@ -64,7 +89,7 @@ public final class CatalogTreeHandlers {
     dispatcher.handle(CatalogWriteIntentContract.LIST_WRITE_INTENTS, CHECK_FENCE, intents::list);
     dispatcher.handle(CatalogWriteIntentContract.UNDO_WRITE_INTENT, CHECK_FENCE, intents::undo);
     dispatcher.handle(
-        CatalogWriteIntentContract.COMPLETE_WRITE_INTENT, JOURNAL_ASYNC, intents::complete);
+        CatalogWriteIntentContract.COMPLETE_WRITE_INTENT, JOURNAL_SYNC, intents::complete);
     dispatcher.handle(
         CatalogWriteIntentContract.RETAIN_WRITE_INTENT, JOURNAL_SYNC, intents::retain);
   }

@@ -1,6 +1,7 @@
 package io.kintsugi.metadata.catalog.tree;
 
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.BlockChecksums;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.tree.CatalogTreeContract.FileName;
@@ -10,29 +11,61 @@ import io.kintsugi.contract.tree.CatalogTreeContract.FileRoot;
 import io.kintsugi.contract.tree.CatalogTreeContract.FindFileRecords;
 import io.kintsugi.contract.tree.CatalogTreeContract.GetBlockChecksums;
 import io.kintsugi.contract.tree.CatalogTreeContract.GetFileRoot;
+import io.kintsugi.contract.tree.CatalogTreeContract.Mismatch;
 import io.kintsugi.contract.tree.CatalogTreeContract.SaveFileRecord;
+import io.kintsugi.contract.tree.CatalogTreeVerificationContract.JournalFileRecords;
+import io.kintsugi.contract.tree.CatalogTreeVerificationContract.JournaledFileRecords;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.changelog.ChangeKind;
+import io.kintsugi.core.changelog.TreeChanges.StoredFingerprint;
+import io.kintsugi.core.changelog.TreeChanges.TreeFileSaved;
+import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.SqlConnection;
 import java.time.Instant;
+import java.time.ZoneOffset;
+import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// Stores the checksums of tree files and the root identities of their origins. Both can be read
-/// again from the origins, so they are not journaled.
+/// Stores and journals the checksums of tree files and the root identities of their origins.
 public final class FileMetadataRepository {
   private static final int MAX_FILES = 20_000;
   static final String COLUMNS =
       "f.origin_id, f.path, f.size_bytes, f.modified, f.tag, f.sha256, f.verified,"
-          + " f.corrupt_sha256";
+          + " f.corrupt_sha256, f.mismatch";
 
-  /// The checksums in `$7`, or else those of any file whose hash is `$6`.
-  static final String NEW_BLOCK_CHECKSUMS =
-      "coalesce(decode($7::text, 'hex'), (SELECT block_checksums FROM tree_file"
-          + " WHERE sha256 = $6 AND block_checksums IS NOT NULL LIMIT 1))";
+  private static final int BACKFILL_BATCH_SIZE = 1_000;
+
+  /// Without block checksums in `$10`, takes those of any file with the same hash.
+  private static final String UPSERT =
+      """
+      INSERT INTO tree_file AS f (origin_id, path, size_bytes, modified, tag, sha256, verified,
+                                  corrupt_sha256, mismatch, block_checksums)
+      VALUES ($1, $2, $3, $4, $5, $6, coalesce($7::timestamptz, now()), $8, $9,
+              coalesce(decode($10::text, 'hex'), (SELECT block_checksums FROM tree_file
+                WHERE sha256 = $6 AND block_checksums IS NOT NULL LIMIT 1)))
+      ON CONFLICT (origin_id, path) DO UPDATE SET
+        size_bytes = $3, modified = $4, tag = $5, sha256 = $6, verified = excluded.verified,
+        corrupt_sha256 = $8, mismatch = $9, block_checksums = excluded.block_checksums
+      RETURNING
+      """
+          + COLUMNS;
+
+  private static final String TAKE_UNJOURNALED =
+      """
+      UPDATE tree_file f SET journaled = true
+        FROM (SELECT origin_id, path FROM tree_file WHERE NOT journaled
+               ORDER BY origin_id, path LIMIT $1 FOR UPDATE SKIP LOCKED) batch
+       WHERE f.origin_id = batch.origin_id AND f.path = batch.path RETURNING
+      """
+          + COLUMNS;
 
   private final Database db;
 
@@ -60,50 +93,159 @@ public final class FileMetadataRepository {
         new Fingerprint(row.getLong(2), Instant.parse(row.getString(3)), row.getString(4)),
         row.getString(5),
         row.getOffsetDateTime(6).toInstant(),
-        row.getString(7));
+        row.getString(7),
+        row.getString(8) == null ? null : LabeledEnum.parse(Mismatch.class, row.getString(8)));
   }
 
-  /// Saves a file's checksum. A different checksum with unchanged size and modification time is
-  /// recorded as corruption, and the expected checksum is retained.
+  /// Saves the checksum of a file that was read, as [SaveFileRecord#applyTo] describes.
   public Future<FileRecord> save(SaveFileRecord request) {
-    SqlIds.requireText("path", request.path());
-    return db.query(
-            "INSERT INTO tree_file AS f (origin_id, path, size_bytes, modified, tag, sha256,"
-                + " block_checksums) VALUES ($1, $2, $3, $4, $5, $6, "
-                + NEW_BLOCK_CHECKSUMS
-                + ")"
-                + " ON CONFLICT (origin_id, path) DO UPDATE SET"
-                + " size_bytes = excluded.size_bytes, modified = excluded.modified,"
-                + " tag = excluded.tag,"
-                + " block_checksums = CASE WHEN f.size_bytes = excluded.size_bytes"
-                + " AND f.modified = excluded.modified AND f.sha256 <> excluded.sha256"
-                + " THEN f.block_checksums ELSE excluded.block_checksums END,"
-                + " sha256 = CASE WHEN f.size_bytes = excluded.size_bytes"
-                + " AND f.modified = excluded.modified THEN f.sha256 ELSE excluded.sha256 END,"
-                + " verified = CASE WHEN f.size_bytes = excluded.size_bytes"
-                + " AND f.modified = excluded.modified AND f.sha256 <> excluded.sha256"
-                + " THEN f.verified ELSE excluded.verified END,"
-                + " corrupt_sha256 = CASE WHEN f.size_bytes = excluded.size_bytes"
-                + " AND f.modified = excluded.modified AND f.sha256 <> excluded.sha256"
-                + " THEN excluded.sha256 END"
-                + " RETURNING "
-                + COLUMNS,
-            toParameters(request))
+    return update(
+        request.originId(),
+        request.path(),
+        (tx, previous) -> {
+          var next = request.applyTo(previous, Instant.EPOCH);
+          return next.mismatch() == null ? putIntact(tx, request, null) : put(tx, toChange(next));
+        });
+  }
+
+  /// Stores an unverified checksum, unless a record with the same size and modification time
+  /// exists.
+  public Future<FileRecord> saveExpectedChecksum(SaveFileRecord request) {
+    return update(
+        request.originId(),
+        request.path(),
+        (tx, previous) ->
+            previous != null && previous.appliesTo(request.fingerprint())
+                ? Future.succeededFuture(previous)
+                : putIntact(tx, request, Instant.EPOCH));
+  }
+
+  public Future<FileRecord> confirmCorruption(FileRecord seen) {
+    return update(
+        seen.originId(),
+        seen.path(),
+        (tx, current) -> {
+          if (current == null
+              || current.mismatch() == null
+              || !current.fingerprint().equals(seen.fingerprint())
+              || !Objects.equals(current.corruptSha256(), seen.corruptSha256())) {
+            throw KintsugiException.conflict(
+                "Cannot mark "
+                    + seen.path()
+                    + " as corrupt: it has changed again. Verify the tree.",
+                FailureReason.FILE_CHANGED);
+          }
+          return put(
+              tx,
+              toChange(
+                  new FileRecord(
+                      current.originId(),
+                      current.path(),
+                      current.fingerprint(),
+                      current.sha256(),
+                      current.verified(),
+                      current.corruptSha256(),
+                      Mismatch.CORRUPTION)));
+        });
+  }
+
+  private interface RecordUpdate {
+    Future<FileRecord> apply(SqlConnection tx, @Nullable FileRecord previous);
+  }
+
+  /// A verification that finds a file unchanged adds nothing to the journal.
+  private Future<FileRecord> update(String originId, String path, RecordUpdate update) {
+    SqlIds.requireText("path", path);
+    var lock =
+        "SELECT " + COLUMNS + " FROM tree_file f WHERE origin_id = $1 AND path = $2 FOR UPDATE";
+    return db.inTransaction(tx ->
+        Database.run(tx, lock, originId, path)
+            .compose(rows -> {
+              var previous = rows.size() == 0 ? null : toFileRecord(rows.iterator().next());
+              return update
+                  .apply(tx, previous)
+                  .compose(saved ->
+                      previous != null && differsOnlyInAge(previous, saved)
+                          ? Future.succeededFuture(saved)
+                          : journal(tx, List.of(saved)).map(saved));
+            }));
+  }
+
+  private static boolean differsOnlyInAge(FileRecord a, FileRecord b) {
+    return a.fingerprint().equals(b.fingerprint())
+        && a.sha256().equals(b.sha256())
+        && Objects.equals(a.corruptSha256(), b.corruptSha256())
+        && a.mismatch() == b.mismatch();
+  }
+
+  /// Replaces a file's record. The caller must [#journal] the result.
+  ///
+  /// @param verified null for now
+  static Future<FileRecord> putIntact(
+      SqlConnection tx, SaveFileRecord file, @Nullable Instant verified) {
+    var fingerprint = file.fingerprint();
+    var checksums = file.checksums();
+    return Database.run(
+            tx,
+            UPSERT,
+            file.originId(),
+            file.path(),
+            fingerprint.sizeBytes(),
+            fingerprint.modified().toString(),
+            fingerprint.tag(),
+            file.sha256(),
+            verified == null ? null : verified.atOffset(ZoneOffset.UTC),
+            null,
+            null,
+            checksums == null ? null : checksums.hex())
         .map(rows -> toFileRecord(rows.iterator().next()));
   }
 
-  /// Returns `$1` to `$7` of the statements that insert into `tree_file`.
-  static @Nullable Object[] toParameters(SaveFileRecord file) {
-    var checksums = file.checksums();
-    return new @Nullable Object[] {
-      file.originId(),
-      file.path(),
-      file.fingerprint().sizeBytes(),
-      file.fingerprint().modified().toString(),
-      file.fingerprint().tag(),
-      file.sha256(),
-      checksums == null ? null : checksums.hex()
-    };
+  /// Stores a row as the journal has it.
+  public static Future<FileRecord> put(SqlConnection tx, TreeFileSaved file) {
+    var fingerprint = file.fingerprint();
+    return Database.run(
+            tx,
+            UPSERT,
+            file.originId(),
+            file.path(),
+            fingerprint.sizeBytes(),
+            fingerprint.modified().toString(),
+            fingerprint.tag(),
+            file.sha256(),
+            file.verified().atOffset(ZoneOffset.UTC),
+            file.corruptSha256(),
+            file.mismatch(),
+            null)
+        .map(rows -> toFileRecord(rows.iterator().next()));
+  }
+
+  /// Appends records to the change log. It locks the sequence counter, so it must come last.
+  static Future<?> journal(SqlConnection tx, List<FileRecord> records) {
+    var sequencer = new ChangeSequencer();
+    records.forEach(record -> sequencer.addChange(ChangeKind.TREE_FILE_SAVED, toChange(record)));
+    return sequencer.isEmpty() ? Future.succeededFuture() : sequencer.append(tx);
+  }
+
+  private static TreeFileSaved toChange(FileRecord record) {
+    var fingerprint = record.fingerprint();
+    var mismatch = record.mismatch();
+    return new TreeFileSaved(
+        record.originId(),
+        record.path(),
+        new StoredFingerprint(fingerprint.sizeBytes(), fingerprint.modified(), fingerprint.tag()),
+        record.sha256(),
+        record.verified(),
+        record.corruptSha256(),
+        mismatch == null ? null : mismatch.label());
+  }
+
+  public Future<JournaledFileRecords> journalOlderRecords(JournalFileRecords request) {
+    return db.inTransaction(tx ->
+        Database.run(tx, TAKE_UNJOURNALED, (long) BACKFILL_BATCH_SIZE)
+            .map(rows -> SqlRows.map(rows, FileMetadataRepository::toFileRecord))
+            .compose(
+                records -> journal(tx, records).map(new JournaledFileRecords(records.size()))));
   }
 
   public Future<BlockChecksums> getBlockChecksums(GetBlockChecksums request) {

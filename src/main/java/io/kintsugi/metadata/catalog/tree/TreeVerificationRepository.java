@@ -1,9 +1,7 @@
 package io.kintsugi.metadata.catalog.tree;
 
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.tree.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.tree.CatalogTreeContract.FileRecords;
-import io.kintsugi.contract.tree.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.tree.CatalogTreeVerificationContract.ListCorruptFiles;
 import io.kintsugi.contract.tree.CatalogTreeVerificationContract.LoadVerifications;
 import io.kintsugi.contract.tree.CatalogTreeVerificationContract.SaveVerification;
@@ -18,8 +16,8 @@ import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.vertx.core.Future;
 import java.util.Objects;
 
-/// Stores the verification progress of trees and lists their corrupt files. This state can be
-/// rediscovered, so it is not journaled.
+/// Stores the verification progress of trees and lists their corrupt files. The progress is not
+/// journaled, because a verification can start again.
 public final class TreeVerificationRepository {
   private static final int MAX_PAGE_SIZE = 1_000;
 
@@ -74,31 +72,5 @@ public final class TreeVerificationRepository {
             Objects.requireNonNullElse(request.afterPath(), ""),
             Math.clamp(request.max(), 1, MAX_PAGE_SIZE))
         .map(rows -> new FileRecords(SqlRows.map(rows, FileMetadataRepository::toFileRecord)));
-  }
-
-  /// Stores an unverified checksum, unless a record with the same size and modification time
-  /// exists.
-  public Future<FileRecord> saveExpectedChecksum(SaveFileRecord request) {
-    SqlIds.requireText("path", request.path());
-    return db.query(
-            "INSERT INTO tree_file AS f"
-                + " (origin_id, path, size_bytes, modified, tag, sha256, verified, block_checksums)"
-                + " VALUES ($1, $2, $3, $4, $5, $6, 'epoch', "
-                + FileMetadataRepository.NEW_BLOCK_CHECKSUMS
-                + ")"
-                + " ON CONFLICT (origin_id, path) DO UPDATE SET"
-                + " size_bytes = excluded.size_bytes, modified = excluded.modified,"
-                + " tag = excluded.tag, sha256 = excluded.sha256, verified = excluded.verified,"
-                + " corrupt_sha256 = NULL, block_checksums = excluded.block_checksums"
-                + " WHERE f.size_bytes <> excluded.size_bytes OR f.modified <> excluded.modified",
-            FileMetadataRepository.toParameters(request))
-        .compose(_ ->
-            db.query(
-                "SELECT "
-                    + FileMetadataRepository.COLUMNS
-                    + " FROM tree_file f WHERE f.origin_id = $1 AND f.path = $2",
-                request.originId(),
-                request.path()))
-        .map(rows -> FileMetadataRepository.toFileRecord(rows.iterator().next()));
   }
 }

@@ -6,7 +6,7 @@ import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
-import io.kintsugi.contract.tree.CatalogTreeContract.SaveFileRecord;
+import io.kintsugi.contract.tree.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.ClaimWriteIntents;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.FindWriteIntents;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.IntentKind;
@@ -104,14 +104,11 @@ public final class WriteIntentRepository {
           + "d.intent_id, d.tree, d.key, d.kind, d.sha256, d.size_bytes, d.created_at, d.open,"
           + " d.pending_replicas::text, d.prior::text";
 
-  private static final String UPSERT_FILE =
-      "INSERT INTO tree_file (origin_id, path, size_bytes, modified, tag, sha256, block_checksums)"
-          + " VALUES ($1, $2, $3, $4, $5, $6, "
-          + FileMetadataRepository.NEW_BLOCK_CHECKSUMS
-          + ") ON CONFLICT (origin_id, path) DO UPDATE SET"
-          + " size_bytes = excluded.size_bytes, modified = excluded.modified, tag = excluded.tag,"
-          + " sha256 = excluded.sha256, verified = excluded.verified, corrupt_sha256 = NULL,"
-          + " block_checksums = excluded.block_checksums";
+  /// A new file can get the size and modification time of one that was hashed a moment ago, and
+  /// would look like a mismatch. Any other file keeps its hash, in case the write fails.
+  private static final String FORGET_RECENT_HASH =
+      "DELETE FROM tree_file WHERE origin_id = $1 AND path = $2 AND corrupt_sha256 IS NULL"
+          + " AND (verified > now() - interval '1 minute' OR verified = 'epoch')";
 
   /// A key's intent at the time a new one is opened.
   ///
@@ -238,8 +235,8 @@ public final class WriteIntentRepository {
         tx, new TreeObjectSaved(request.tree(), request.key(), object, intent.getString("event")));
   }
 
-  /// Adds the last known fingerprint to unobserved replicas, and deletes the checksums of files
-  /// about to be overwritten.
+  /// Adds the last known fingerprint to unobserved replicas, and deletes the recent checksums of
+  /// files about to be overwritten.
   private static Future<List<PendingReplica>> prepareReplicas(
       SqlConnection tx, List<PendingReplica> replicas, @Nullable ExistingIntent existing) {
     var prepared = new ArrayList<PendingReplica>();
@@ -254,12 +251,7 @@ public final class WriteIntentRepository {
               .compose(resolved -> {
                 prepared.add(resolved);
                 return replica.target()
-                    ? Database.run(
-                            tx,
-                            "DELETE FROM tree_file WHERE origin_id = $1 AND path = $2"
-                                + " AND corrupt_sha256 IS NULL",
-                            replica.originId(),
-                            replica.path())
+                    ? Database.run(tx, FORGET_RECENT_HASH, replica.originId(), replica.path())
                         .mapEmpty()
                     : Future.succeededFuture();
               });
@@ -314,8 +306,7 @@ public final class WriteIntentRepository {
                 return Future.succeededFuture(new EmptyResponse());
               }
               boolean journaled = rows.iterator().next().getBoolean(0);
-              return saveFileRecords(tx, request.written())
-                  .compose(_ -> saveObject(tx, request, rows.iterator().next()))
+              return saveOutcome(tx, request, rows.iterator().next())
                   .compose(_ ->
                       journaled
                           ? logCompletion(tx, request)
@@ -331,9 +322,14 @@ public final class WriteIntentRepository {
         .map(_ -> new EmptyResponse());
   }
 
-  private static Future<Void> saveFileRecords(SqlConnection tx, List<SaveFileRecord> files) {
+  /// Stores and journals the hashes of the written files and the metadata of their key.
+  private static Future<?> saveOutcome(SqlConnection tx, UpdateWriteIntent request, Row intent) {
+    var saved = new ArrayList<FileRecord>();
     return SequentialFutures.forEach(
-        files, file -> Database.run(tx, UPSERT_FILE, FileMetadataRepository.toParameters(file)));
+            request.written(),
+            file -> FileMetadataRepository.putIntact(tx, file, null).map(saved::add))
+        .compose(_ -> saveObject(tx, request, intent))
+        .compose(_ -> FileMetadataRepository.journal(tx, saved));
   }
 
   public Future<EmptyResponse> retain(UpdateWriteIntent request) {
@@ -364,8 +360,7 @@ public final class WriteIntentRepository {
             toJson(StoredTreeMapper.toStored(request.pendingReplicas())),
             request.backoffMillis())
         .compose(rows ->
-            saveFileRecords(tx, request.written())
-                .compose(_ -> saveObject(tx, request, before))
+            saveOutcome(tx, request, before)
                 .compose(_ ->
                     ChangeSequencer.appendOne(
                         tx,

@@ -98,6 +98,7 @@ final class RebuildDryRunCounter {
           ORIGIN_RECOVERED,
           ORIGIN_DROPPED,
           TREE_OBJECT_SAVED,
+          TREE_FILE_SAVED,
           WRITE_INTENT_RETAINED,
           WRITE_INTENT_COMPLETED,
           BUCKET_DOCUMENT_SET,

@@ -42,6 +42,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
@@ -57,6 +58,10 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   private static final int DIRECTORY_MODE = 0777;
   private static final int PRIVATE_FILE_MODE = 0600;
   private static final int PRIVATE_DIRECTORY_MODE = 0700;
+
+  /// These file systems have no change time of their own, so a write can leave no trace.
+  private static final Set<String> WITHOUT_CHANGE_TIME =
+      Set.of("vfat", "msdos", "exfat", "fuseblk", "cifs", "smb3", "fuse.sshfs", "fuse.rclone");
 
   /// An operation on a handle that stays open while it runs.
   interface HandleFunction<T extends @Nullable Object> {
@@ -87,6 +92,8 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   private volatile @Nullable FileSystemIdentity lastIdentity;
   private volatile int deniedModeBits;
   private volatile boolean onXfs;
+  private volatile boolean hasChangeTimes = true;
+  private volatile @Nullable Path realRoot;
 
   public LocalDriver(Path root) {
     this.root = root.toAbsolutePath().normalize();
@@ -149,6 +156,12 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   @Override
   public @Nullable String findMissingMount() {
     return Objects.toString(MountCheck.findMissingMount(root), null);
+  }
+
+  @Override
+  public Set<String> listMountPoints() throws DriverException {
+    var top = Objects.requireNonNullElse(realRoot, root);
+    return callIo("", () -> MountTable.findBelow(top, MountTable.entries()));
   }
 
   @Override
@@ -253,7 +266,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   /// Returns whether inode number and ctime reliably indicate changes.
   boolean supportsTags() {
-    return true;
+    return hasChangeTimes;
   }
 
   @Override
@@ -405,7 +418,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   /// Local file systems use the kernel's coarse clock, which advances once per tick.
   @Override
   public Duration timestampGranularity() {
-    return Duration.ofMillis(50);
+    return hasChangeTimes ? Duration.ofMillis(50) : StorageDriver.super.timestampGranularity();
   }
 
   private FileChannel openChannel(String name, OpenOption... options) throws DriverException {
@@ -725,6 +738,8 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
     }
     var holder = MountTable.findHolder(realPath, MountTable.entries());
     onXfs = holder != null && holder.mount().type().equals("xfs");
+    hasChangeTimes = holder == null || !WITHOUT_CHANGE_TIME.contains(holder.mount().type());
+    realRoot = realPath;
     expected.accepted().set(key);
     return true;
   }

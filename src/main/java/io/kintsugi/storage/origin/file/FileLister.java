@@ -27,6 +27,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Lists and looks up user files on a file origin. The walker of a recursive listing is cached
@@ -102,6 +103,62 @@ public final class FileLister {
         && (UserFilePaths.isReserved(directory) || !validPrefix(directory).equals(directory))) {
       return Future.succeededFuture(new FilePage(List.of(), null));
     }
+    // A disk may come or go while the page is read.
+    var mounts = origin.mounts();
+    return mounts
+        .findMissing()
+        .compose(before ->
+            listPage(request)
+                .compose(page ->
+                    mounts.isEmpty()
+                        ? Future.succeededFuture(page)
+                        : mounts
+                            .findMissing()
+                            .map(after ->
+                                withMissingMounts(
+                                    request,
+                                    page,
+                                    Stream.concat(before.stream(), after.stream())
+                                        .distinct()
+                                        .toList()))));
+  }
+
+  /// Reports each disk that could have added to the page as an unreadable directory.
+  private FilePage withMissingMounts(ListFiles request, FilePage page, List<String> mountPoints) {
+    var prefix = request.directory().isEmpty() ? "" : request.directory() + "/";
+    var files = new ArrayList<>(page.files());
+    var unreadable = new ArrayList<>(page.unreadable());
+    for (var mountPoint : mountPoints) {
+      var path = mountPoint + "/";
+      if (prefix.startsWith(path)) {
+        throw origin.mounts().toFailure(mountPoint);
+      }
+      if (path.startsWith(prefix) && !isExcluded(request, path)) {
+        var name = path.substring(prefix.length());
+        if (isIncomplete(request, page, name)) {
+          files.removeIf(file -> file.path().startsWith(name));
+          unreadable.add(new UnreadablePath(name, origin.mounts().toFailure(mountPoint).text()));
+        }
+      }
+    }
+    return new FilePage(files, page.next(), unreadable, page.skipped());
+  }
+
+  /// A page of direct children lacks nothing as long as the directory above the disk is there.
+  private static boolean isIncomplete(ListFiles request, FilePage page, String mountPoint) {
+    var name =
+        request.recursive() ? mountPoint : mountPoint.substring(0, mountPoint.indexOf('/') + 1);
+    var next = page.next();
+    if (next != null && Utf8Order.isBefore(next, name)) {
+      return false;
+    }
+    boolean ahead = Utf8Order.isBefore(request.after(), name);
+    return request.recursive()
+        ? ahead || request.after().startsWith(name)
+        : ahead && page.files().stream().noneMatch(file -> file.path().equals(name));
+  }
+
+  private Future<FilePage> listPage(ListFiles request) {
     // Listing time depends on the contents, so it is not recorded as latency.
     return origin
         .withCircuitBreaker(
@@ -342,6 +399,11 @@ public final class FileLister {
           new DriverException(new DriverError.NotFound(path)),
           request.requiredDirectory());
     }
+    return origin.mounts().load().compose(_ -> locate(request));
+  }
+
+  private Future<FoundFile> locate(FindFile request) {
+    var path = request.path();
     long startNanos = origin.env().nanos();
     return origin.withCircuitBreaker(
         IoOperationType.READ,

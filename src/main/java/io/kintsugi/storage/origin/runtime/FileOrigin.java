@@ -57,6 +57,11 @@ public final class FileOrigin extends AbstractOrigin {
   private final SyncedDirectoryCache directories;
   private final DirectoryPager pager;
   private final OverwriteLog overwrites;
+  private final NestedMounts mounts;
+
+  /// Null unless another node can have owned this origin and publishes files by renaming them.
+  private final @Nullable FormerOwnerFence formerOwnerFence;
+
   private final ReadWriteLock directoryLock = new ReentrantReadWriteLock();
   private final KeyedSerialExecutor pathQueues = new KeyedSerialExecutor();
   private MarkerState rootState = MarkerState.UNREADABLE;
@@ -74,6 +79,12 @@ public final class FileOrigin extends AbstractOrigin {
     super(context, env, config, liveConfig, driver, listener);
     directories = new SyncedDirectoryCache(driver);
     overwrites = new OverwriteLog(driver);
+    var kind = liveConfig.kind();
+    mounts =
+        new NestedMounts(
+            env, liveConfig.id(), driver, kind == OriginKind.LOCAL || kind == OriginKind.NFS);
+    boolean shared = env.bus().isClustered() && kind != OriginKind.LOCAL && kind != OriginKind.S3;
+    formerOwnerFence = shared ? new FormerOwnerFence(driver) : null;
     pager = new DirectoryPager(driver, env::nanos);
     probeTimeout = () -> liveConfig.probeTimeout(config.checkTimeout());
   }
@@ -84,6 +95,10 @@ public final class FileOrigin extends AbstractOrigin {
 
   public OverwriteLog overwrites() {
     return overwrites;
+  }
+
+  public NestedMounts mounts() {
+    return mounts;
   }
 
   public DirectoryPager pager() {
@@ -129,11 +144,16 @@ public final class FileOrigin extends AbstractOrigin {
                 new FileOriginProbeResult.Failed(KintsugiException.from(cause).text())))
         .map(result -> {
           applyProbe(result, env.nanos() - startNanos);
+          if (rootState == MarkerState.OURS) {
+            // Notices a new disk even if no client lists the tree before it is unmounted.
+            mounts.findMissing();
+          }
           return state();
         });
   }
 
-  /// Registers the directory that is currently at the path as the root.
+  /// Registers the directory that is currently at the path as the root, with the disks that are
+  /// mounted below it now.
   @Override
   Future<OriginState> runReplacement() {
     long startNanos = env.nanos();
@@ -147,14 +167,14 @@ public final class FileOrigin extends AbstractOrigin {
           }
           return saveRoot(identity).map(result);
         })
-        .map(result -> {
-          applyProbe(result, env.nanos() - startNanos);
-          return state();
-        });
+        .onSuccess(result -> applyProbe(result, env.nanos() - startNanos))
+        .compose(_ -> mounts.forgetMissing())
+        .map(_ -> state());
   }
 
   /// Reads the registered root again. An empty or outdated catalog may have named another one.
   public void reloadRoot() {
+    mounts.recordAgain();
     // A probe that is running may already have read it.
     check()
         .onComplete(_ -> {
@@ -341,8 +361,16 @@ public final class FileOrigin extends AbstractOrigin {
         FoldedNames.fold(path),
         () ->
             requireEpoch(path, epoch)
-                .compose(_ -> runCheckedWrite(task, _ -> {}))
+                .compose(_ -> runCheckedWrite(() -> change(path, task), _ -> {}))
                 .andThen(_ -> pager.recordChange(path)));
+  }
+
+  private <T> T change(String path, IoTask<T> task) throws DriverException {
+    mounts.requireMounted(path);
+    if (formerOwnerFence != null) {
+      formerOwnerFence.protect(path);
+    }
+    return task.call();
   }
 
   private Future<?> requireEpoch(String path, long epoch) {
@@ -367,8 +395,10 @@ public final class FileOrigin extends AbstractOrigin {
     return confirmFailure(operation, cause, "");
   }
 
-  /// Fails with [DriverError.NotFound] unless every parent is a directory, not a link. Blocks.
+  /// Fails with [DriverError.NotFound] unless every parent is a directory, not a link, and with
+  /// UNAVAILABLE if the path is on a disk that is no longer mounted. Blocks.
   public void requireParentDirectories(String path) throws DriverException {
+    mounts.requireMounted(path);
     for (int slash = path.indexOf('/'); slash >= 0; slash = path.indexOf('/', slash + 1)) {
       if (driver().stat(path.substring(0, slash)).kind() != StorageDriver.Kind.DIRECTORY) {
         throw new DriverException(new DriverError.NotFound(path));

@@ -139,24 +139,14 @@ public record FileContentVersion(
         : PREFERRED;
   }
 
-  /// Picks the first intact replica, or a corrupt one if there is no other. A replica whose tag
-  /// changed since it was hashed loses to one that is known to have its expected content.
+  /// Passes over corrupt replicas unless there is no other, but not over one that may hold an edit.
   private static @Nullable FileReplica choosePrimary(List<FileReplica> ordered) {
-    if (ordered.isEmpty()) {
-      return null;
-    }
-    var first =
-        ordered.stream()
-            .filter(replica -> !replica.isCorrupt())
+    return ordered.isEmpty()
+        ? null
+        : ordered.stream()
+            .filter(replica -> !replica.isCorrupt() || replica.mayHoldEdit())
             .findFirst()
             .orElse(ordered.getFirst());
-    var expected = first.unconfirmedSha256();
-    return expected == null
-        ? first
-        : ordered.stream()
-            .filter(replica -> expected.equals(replica.sha256()))
-            .findFirst()
-            .orElse(first);
   }
 
   private static FileContentVersion of(FileReplica primary, List<FileReplica> replicas) {

@@ -162,8 +162,8 @@ public final class FileLocator {
     return findObjects(tree, List.of(key)).map(objects -> objects.getOrDefault(key, List.of()));
   }
 
-  /// Returns the recorded metadata by key. A read-only tree is served without it during a catalog
-  /// outage.
+  /// Returns the recorded metadata by key. A read-only tree goes on without it during a catalog
+  /// outage, so that it can fall back to the cache if its sources are down too.
   Future<Map<String, List<TreeObject>>> findObjects(Tree tree, List<String> keys) {
     if (keys.isEmpty()) {
       return Future.succeededFuture(Map.of());

@@ -5,7 +5,6 @@ import io.kintsugi.contract.tree.CatalogTreeContract.FileName;
 import io.kintsugi.contract.tree.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.tree.CatalogTreeContract.FindFileRecords;
 import io.kintsugi.contract.tree.TreeContract.Tree;
-import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.storage.tree.maintenance.CorruptReplicaRegistry;
 import io.kintsugi.storage.tree.registry.TreePathMapper;
@@ -14,12 +13,9 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /// Joins files found on origins with the hashes and corruption flags recorded in the catalog.
 public final class FileMetadataLoader {
-  private static final Logger LOG = LoggerFactory.getLogger(FileMetadataLoader.class);
 
   private final RuntimeEnvironment env;
   private final CorruptReplicaRegistry corruptReplicas;
@@ -29,8 +25,8 @@ public final class FileMetadataLoader {
     this.corruptReplicas = corruptReplicas;
   }
 
-  /// Returns the replicas of each group, preserving order. If the catalog is unavailable, replicas
-  /// have no hash but stay readable, except those that this node knows to be corrupt.
+  /// Returns the replicas of each group, preserving order. Fails while the catalog is unavailable,
+  /// because a file whose hash is unknown would be served unverified.
   public Future<List<List<FileReplica>>> load(Tree tree, List<List<SourceListEntry>> groups) {
     var names = new ArrayList<FileName>();
     for (var group : groups) {
@@ -44,24 +40,14 @@ public final class FileMetadataLoader {
         .map(found -> {
           var records = new HashMap<FileName, FileRecord>();
           found.records().forEach(r -> records.put(new FileName(r.originId(), r.path()), r));
-          return addKnownCorruption(records, names, true);
-        })
-        .recover(cause -> {
-          LOG.debug("Failed to load file records: error={}", KintsugiException.from(cause).text());
-          return Future.succeededFuture(addKnownCorruption(new HashMap<>(), names, false));
-        })
-        .map(records -> groups.stream().map(group -> toReplicas(tree, group, records)).toList());
-  }
-
-  private Map<FileName, FileRecord> addKnownCorruption(
-      Map<FileName, FileRecord> records, List<FileName> names, boolean catalogAvailable) {
-    for (var name : names) {
-      var corruptRecord = corruptReplicas.findRecord(name, catalogAvailable);
-      if (corruptRecord != null) {
-        records.put(name, corruptRecord);
-      }
-    }
-    return records;
+          for (var name : names) {
+            var unsaved = corruptReplicas.findUnsaved(name);
+            if (unsaved != null) {
+              records.put(name, unsaved);
+            }
+          }
+          return groups.stream().map(group -> toReplicas(tree, group, records)).toList();
+        });
   }
 
   private static FileName fileName(SourceListEntry item) {
@@ -70,6 +56,7 @@ public final class FileMetadataLoader {
 
   private static List<FileReplica> toReplicas(
       Tree tree, List<SourceListEntry> group, Map<FileName, FileRecord> records) {
+    boolean inArchive = !tree.writes() && !tree.effectiveMaintenance().healsCorruption();
     var replicas = new ArrayList<FileReplica>();
     for (var item : group) {
       var fingerprint = item.fingerprint();
@@ -82,7 +69,8 @@ public final class FileMetadataLoader {
                 name.path(),
                 fingerprint,
                 records.get(name),
-                item.linkedKey()));
+                item.linkedKey(),
+                inArchive));
       }
     }
     return replicas;

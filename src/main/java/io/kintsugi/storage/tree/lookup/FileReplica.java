@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 /// @param sourceIndex the position of the source in the tree definition
 /// @param record the result of the last hashing, which may describe an older file; null if none
 /// @param linkedKey the key of the file that a lookup reached through a symbolic link, or null
+/// @param inArchive whether the tree neither accepts writes nor repairs files
 @Pure
 public record FileReplica(
     Source source,
@@ -20,14 +21,15 @@ public record FileReplica(
     String path,
     Fingerprint fingerprint,
     @Nullable FileRecord record,
-    @Nullable String linkedKey) {
+    @Nullable String linkedKey,
+    boolean inArchive) {
   public FileReplica(
       Source source,
       int sourceIndex,
       String path,
       Fingerprint fingerprint,
       @Nullable FileRecord record) {
-    this(source, sourceIndex, path, fingerprint, record, null);
+    this(source, sourceIndex, path, fingerprint, record, null, false);
   }
 
   public String originId() {
@@ -35,9 +37,7 @@ public record FileReplica(
   }
 
   private boolean matchesRecord() {
-    return record != null
-        && record.fingerprint().sizeBytes() == fingerprint.sizeBytes()
-        && record.fingerprint().modified().equals(fingerprint.modified());
+    return record != null && record.appliesTo(fingerprint);
   }
 
   /// Returns whether the content changed while size and modification time did not.
@@ -50,15 +50,31 @@ public record FileReplica(
     return record != null && matchesRecord() ? record.sha256() : null;
   }
 
-  /// Returns the recorded hash if only the tag changed, which suggests a write that preserved size
-  /// and modification time. Otherwise returns null.
-  @Nullable String unconfirmedSha256() {
+  /// Returns whether only the tag has changed since the file was hashed, as it does after `chmod`
+  /// or a write that preserves size and modification time.
+  public boolean isTouched() {
     return record != null
-            && matchesRecord()
-            && !isCorrupt()
-            && !Objects.equals(record.fingerprint().tag(), fingerprint.tag())
-        ? record.sha256()
-        : null;
+        && matchesRecord()
+        && !Objects.equals(record.fingerprint().tag(), fingerprint.tag());
+  }
+
+  /// Returns whether a mismatch of this file, known or yet to be found, must fail a read, because
+  /// serving another replica could hide an edit.
+  ///
+  /// In an archive no client can write older content back. It therefore serves the recorded content
+  /// if nothing suggests a write, or once a verification has reported the mismatch.
+  public boolean mayHoldEdit() {
+    if (record == null || !matchesRecord()) {
+      return false;
+    }
+    boolean untagged = fingerprint.tag() == null;
+    return isTouched()
+        || switch (record.mismatch()) {
+          case null -> untagged && !inArchive;
+          case CORRUPTION -> false;
+          case UNEXPLAINED -> !(untagged && inArchive);
+          case REPORTED -> !inArchive;
+        };
   }
 
   /// Returns the content hash, or null if the file is corrupt or may have changed since hashing.

@@ -338,6 +338,12 @@ public final class TreeMetadataCache {
 
   /// Returns the replicas that may be served for an entry, verified ones first.
   static List<Copy> readableReplicas(Entry entry) {
+    if (entry.copies().stream()
+        .limit(1)
+        .anyMatch(copy -> copy.relation() == ReplicaRelation.CORRUPT)) {
+      // The primary may hold an edit, which the others lack.
+      return List.of();
+    }
     return entry.copies().stream()
         .filter(copy -> isVerified(copy) || copy.relation() == ReplicaRelation.UNVERIFIED)
         .sorted(Comparator.comparing(copy -> !isVerified(copy)))

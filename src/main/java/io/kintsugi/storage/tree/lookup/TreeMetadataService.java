@@ -58,7 +58,7 @@ public final class TreeMetadataService {
     return lookup
         .onSuccess(
             found -> metadataCache.update(startSequence, tree, found.entry(), found.unreachable()))
-        .onFailure(cause -> evictIfNotFound(tree, key, cause))
+        .onFailure(cause -> evictIfOutdated(tree, key, cause))
         .recover(cause ->
             fallBackToCache(
                 tree,
@@ -72,7 +72,7 @@ public final class TreeMetadataService {
         .read(tree, request)
         .onSuccess(opened ->
             metadataCache.update(startSequence, tree, opened.entry(), opened.unreachable()))
-        .onFailure(cause -> evictIfNotFound(tree, request.key(), cause))
+        .onFailure(cause -> evictIfOutdated(tree, request.key(), cause))
         .recover(cause ->
             fallBackToCache(
                 tree,
@@ -87,9 +87,13 @@ public final class TreeMetadataService {
                                 cause))));
   }
 
-  private void evictIfNotFound(Tree tree, String key, Throwable cause) {
-    if (KintsugiException.from(cause).is(FailureCode.NOT_FOUND)) {
+  private void evictIfOutdated(Tree tree, String key, Throwable cause) {
+    var failure = KintsugiException.from(cause);
+    if (failure.is(FailureCode.NOT_FOUND)) {
       metadataCache.evictAbsent(tree, key);
+    } else if (failure.is(FailureReason.KEY)) {
+      // The file has changed in place, so what is cached may be older than an edit.
+      metadataCache.invalidateKey(tree.name(), key);
     }
   }
 

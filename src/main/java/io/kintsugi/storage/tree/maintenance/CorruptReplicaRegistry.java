@@ -36,11 +36,13 @@ public final class CorruptReplicaRegistry {
   /// Further corrupt replicas remain only in the catalog until capacity is available.
   private static final int MAX_TRACKED = 20_000;
 
+  private record UnsavedFinding(SaveFileRecord request, FileRecord record) {}
+
   private final RuntimeEnvironment env;
   private final Map<FileName, CorruptReplica> replicas = new HashMap<>();
 
   /// Findings that could not be saved to the catalog yet.
-  private final Map<FileName, SaveFileRecord> unsaved = new HashMap<>();
+  private final Map<FileName, UnsavedFinding> unsaved = new HashMap<>();
 
   private Consumer<CorruptReplica> listener = _ -> {};
   private boolean loaded;
@@ -62,9 +64,9 @@ public final class CorruptReplicaRegistry {
   private Future<Void> saveUnsaved() {
     return SequentialFutures.forEach(
         List.copyOf(unsaved.values()),
-        request ->
+        finding ->
             env.bus()
-                .request(CatalogTreeContract.SAVE_FILE_RECORD, request)
+                .request(CatalogTreeContract.SAVE_FILE_RECORD, finding.request())
                 .onSuccess(this::onVerified));
   }
 
@@ -107,20 +109,13 @@ public final class CorruptReplicaRegistry {
 
   /// Records a hash that could not be saved, and reports corruption if it differs from the expected
   /// hash.
-  void onSaveFailed(FileReplica replica, String sha256) {
-    var expected = replica.expectedSha256();
-    var record = replica.record();
-    if (expected == null || record == null || expected.equals(sha256)) {
-      return;
-    }
-    var originId = replica.originId();
-    var corruptRecord =
-        new FileRecord(
-            originId, replica.path(), replica.fingerprint(), expected, record.verified(), sha256);
-    if (reportIfNew(corruptRecord) && unsaved.size() < MAX_TRACKED) {
-      unsaved.put(
-          fileName(corruptRecord),
-          new SaveFileRecord(originId, replica.path(), replica.fingerprint(), sha256));
+  void onSaveFailed(FileReplica replica, SaveFileRecord request) {
+    var record = request.applyTo(replica.record(), Instant.EPOCH);
+    if (reportIfNew(record) && unsaved.size() < MAX_TRACKED) {
+      var withoutChecksums =
+          new SaveFileRecord(
+              request.originId(), request.path(), request.fingerprint(), request.sha256());
+      unsaved.put(fileName(record), new UnsavedFinding(withoutChecksums, record));
     }
   }
 
@@ -135,9 +130,10 @@ public final class CorruptReplicaRegistry {
     }
     LOG.warn(
         "Corrupt replica found (content changed, size and modification time did not): origin={}"
-            + " path={}",
+            + " path={} mismatch={}",
         record.originId(),
-        record.path());
+        record.path(),
+        record.mismatch());
     env.bus()
         .publish(
             TreeMaintenanceContract.CORRUPTION_FOUND,
@@ -175,19 +171,10 @@ public final class CorruptReplicaRegistry {
     return true;
   }
 
-  /// Returns a substitute catalog record for a corrupt file if the catalog is unavailable or has
-  /// not stored the finding yet. Otherwise returns null.
-  public @Nullable FileRecord findRecord(FileName name, boolean catalogAvailable) {
-    var corrupt = catalogAvailable && !unsaved.containsKey(name) ? null : replicas.get(name);
-    return corrupt == null
-        ? null
-        : new FileRecord(
-            corrupt.originId(),
-            corrupt.path(),
-            corrupt.fingerprint(),
-            corrupt.sha256(),
-            Instant.EPOCH,
-            corrupt.corruptSha256());
+  /// Returns the record of a mismatch that the catalog has not stored yet, or null.
+  public @Nullable FileRecord findUnsaved(FileName name) {
+    var finding = unsaved.get(name);
+    return finding == null ? null : finding.record();
   }
 
   /// Does nothing if the replica is no longer tracked.

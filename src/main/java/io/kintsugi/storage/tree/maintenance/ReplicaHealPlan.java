@@ -1,6 +1,6 @@
 package io.kintsugi.storage.tree.maintenance;
 
-import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
+import io.kintsugi.contract.tree.CatalogTreeContract.Mismatch;
 import io.kintsugi.contract.tree.TreeContract.Source;
 import io.kintsugi.core.Pure;
 import io.kintsugi.storage.tree.lookup.FileReplica;
@@ -8,7 +8,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// Decides how to repair a corrupt, missing or differing replica. Performs no I/O.
@@ -27,6 +26,11 @@ final class ReplicaHealPlan {
     /// The file changed since it was found corrupt and must be hashed again.
     record Reverify(FileReplica copy) implements HealAction {}
 
+    /// The change may be an edit, so the file must be left alone.
+    ///
+    /// @param recoverable whether another replica may have the expected content
+    record Undecided(boolean recoverable) implements HealAction {}
+
     /// Repair from one of `donors`, most promising first. The list may be empty.
     record Heal(FileReplica copy, String sha256, List<FileReplica> donors) implements HealAction {
       public Heal {
@@ -35,8 +39,8 @@ final class ReplicaHealPlan {
     }
   }
 
-  /// A replica is healed only if it is unchanged since it was found corrupt, and only from replicas
-  /// on other origins that may have exactly the expected content.
+  /// A replica is healed only if it is certainly corrupt and unchanged since that was found, and
+  /// only from replicas on other origins that may have exactly the expected content.
   ///
   /// @param copies all replicas of the key
   /// @param unreachable failure reasons by origin id
@@ -56,7 +60,7 @@ final class ReplicaHealPlan {
     }
     var copy = match.get();
     var record = copy.record();
-    if (record == null || !copy.isCorrupt() || !sameTag(record.fingerprint(), copy.fingerprint())) {
+    if (record == null || !copy.isCorrupt() || copy.isTouched()) {
       return new HealAction.Reverify(copy);
     }
     var expectedSha256 = record.sha256();
@@ -68,11 +72,9 @@ final class ReplicaHealPlan {
             Comparator.<FileReplica>comparingInt(replica -> replica.sha256() == null ? 1 : 0)
                 .thenComparing(nearestFirst))
         .forEach(donors::add);
-    return new HealAction.Heal(copy, expectedSha256, donors);
-  }
-
-  private static boolean sameTag(Fingerprint a, Fingerprint b) {
-    return Objects.equals(a.tag(), b.tag());
+    return record.mismatch() == Mismatch.CORRUPTION
+        ? new HealAction.Heal(copy, expectedSha256, donors)
+        : new HealAction.Undecided(!donors.isEmpty() || !unreachable.isEmpty());
   }
 
   private static boolean mayHaveContent(FileReplica replica, String sha256, long sizeBytes) {

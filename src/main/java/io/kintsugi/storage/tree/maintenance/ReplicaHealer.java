@@ -7,6 +7,8 @@ import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncResult;
 import io.kintsugi.contract.tree.CatalogTreeContract.FileRecord;
+import io.kintsugi.contract.tree.CatalogTreeContract.Mismatch;
+import io.kintsugi.contract.tree.CatalogTreeVerificationContract;
 import io.kintsugi.contract.tree.TreeContract.Tree;
 import io.kintsugi.contract.tree.TreeMaintenanceContract;
 import io.kintsugi.contract.tree.TreeMaintenanceContract.CorruptReplica;
@@ -16,10 +18,12 @@ import io.kintsugi.contract.tree.TreeMaintenanceContract.ReplicaRepaired;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.storage.tree.lookup.FileLocator;
 import io.kintsugi.storage.tree.lookup.FileReplica;
 import io.kintsugi.storage.tree.maintenance.ReplicaHealPlan.HealAction;
 import io.kintsugi.storage.tree.registry.FileOriginStateCache;
+import io.kintsugi.storage.tree.registry.TreePathMapper;
 import io.kintsugi.storage.tree.registry.TreeRegistry;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -28,6 +32,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -38,8 +43,14 @@ import org.slf4j.LoggerFactory;
 /// Repairs corrupt replicas of tree files, one at a time per origin.
 ///
 /// The corrupt file and the donor are hashed again before the copy, and the result is hashed after
-/// it. If the tree's policy disables healing, corruption is only reported.
+/// it. If the tree's policy disables healing, corruption is only reported. So is a change that may
+/// be an edit, until an operator has marked it as corruption.
 public final class ReplicaHealer {
+  /// Tells an operator how to settle a change that may be an edit.
+  public static final String HOW_TO_DECIDE =
+      "If it was edited, update its modification time with touch. If it is damaged, run"
+          + " 'kintsugi trees mark-corrupt BUCKET/KEY'.";
+
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaHealer.class);
   private static final Duration POLL_INTERVAL = Duration.ofMinutes(1);
   private static final Duration MAX_BACKOFF = Duration.ofHours(1);
@@ -108,6 +119,34 @@ public final class ReplicaHealer {
   public void retryNow() {
     backoff.clear();
     job.runAgain();
+  }
+
+  /// Declares the mismatching replicas of a key to be corrupt, which allows their repair.
+  public Future<Void> markCorrupt(Tree tree, String key) {
+    if (!TreePathMapper.isValidKey(key)) {
+      throw KintsugiException.invalid("Cannot mark " + key + " as corrupt: it is not a file name");
+    }
+    return locator
+        .findReplicas(tree, key)
+        .compose(found -> {
+          var mismatches =
+              found.replicas().stream()
+                  .filter(replica -> replica.isCorrupt() && !replica.isTouched())
+                  .map(FileReplica::record)
+                  .filter(Objects::nonNull)
+                  .toList();
+          if (mismatches.isEmpty()) {
+            throw KintsugiException.conflict(
+                "Cannot mark %s as corrupt: no reachable replica is known to differ from its hash."
+                        .formatted(key)
+                    + " Verify the tree first.");
+          }
+          return SequentialFutures.forEach(
+              mismatches,
+              record ->
+                  env.bus().request(CatalogTreeVerificationContract.CONFIRM_CORRUPTION, record));
+        })
+        .onSuccess(_ -> retryNow());
   }
 
   private static String id(CorruptReplica corrupt) {
@@ -193,6 +232,14 @@ public final class ReplicaHealer {
             case HealAction.Unreachable(var reason) ->
                 setState(corrupt, ReplicaHealState.WAITING, reason);
             case HealAction.Reverify(var copy) -> reverify(location.tree(), copy);
+            case HealAction.Undecided(var recoverable) ->
+                recoverable
+                    ? setState(corrupt, ReplicaHealState.UNDECIDED, HOW_TO_DECIDE)
+                    : setState(
+                        corrupt,
+                        ReplicaHealState.UNRECOVERABLE,
+                        "No other replica has the expected content. If the file was edited, update its"
+                            + " modification time with touch.");
             case HealAction.Heal heal -> heal(corrupt, location, heal, found.unreachable());
           };
         });
@@ -235,7 +282,7 @@ public final class ReplicaHealer {
     return replicaVerifier
         .verifyNow(heal.copy(), rateLimit)
         .compose(record ->
-            record.corruptSha256() == null
+            record.mismatch() != Mismatch.CORRUPTION
                 ? Future.succeededFuture()
                 : findIntactDonor(heal.donors(), heal.sha256(), rateLimit)
                     .compose(donor -> copyFromDonor(corrupt, location, heal, donor)));

@@ -18,7 +18,7 @@ import io.vertx.core.Future;
 import java.util.List;
 
 /// Hashes replicas on their origins and saves the results in the catalog. A different hash for an
-/// unchanged size and modification time marks the replica as corrupt.
+/// unchanged size and modification time is recorded as a mismatch.
 public final class ReplicaVerifier {
   private static final long TIMEOUT_MILLIS = 5_000;
 
@@ -40,8 +40,18 @@ public final class ReplicaVerifier {
     return originQueue.submit(replica.originId(), () -> verifyNow(replica, rateLimit));
   }
 
+  /// Like [#verify], for a verification that reports what it finds.
+  Future<FileRecord> verifyForReport(FileReplica replica, FileRateLimit rateLimit) {
+    return originQueue.submit(replica.originId(), () -> hash(replica, rateLimit, true));
+  }
+
   /// Like [#verify], but bypasses the origin's queue.
   public Future<FileRecord> verifyNow(FileReplica replica, FileRateLimit rateLimit) {
+    return hash(replica, rateLimit, false);
+  }
+
+  private Future<FileRecord> hash(
+      FileReplica replica, FileRateLimit rateLimit, boolean byVerification) {
     var originId = replica.originId();
     var path = replica.path();
     var fingerprint = replica.fingerprint();
@@ -56,13 +66,13 @@ public final class ReplicaVerifier {
             call,
             new HashFile(path, replica.source().path(), fingerprint, rateLimit, timeoutMillis),
             timeoutMillis)
-        .compose(hash ->
+        .map(hash ->
+            new SaveFileRecord(
+                originId, path, fingerprint, hash.sha256(), hash.checksums(), byVerification))
+        .compose(save ->
             env.bus()
-                .request(
-                    CatalogTreeContract.SAVE_FILE_RECORD,
-                    new SaveFileRecord(
-                        originId, path, fingerprint, hash.sha256(), hash.checksums()))
-                .onFailure(_ -> corruptReplicas.onSaveFailed(replica, hash.sha256())))
+                .request(CatalogTreeContract.SAVE_FILE_RECORD, save)
+                .onFailure(_ -> corruptReplicas.onSaveFailed(replica, save)))
         .onSuccess(corruptReplicas::onVerified);
   }
 

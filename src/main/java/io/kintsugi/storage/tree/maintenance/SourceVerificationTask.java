@@ -245,7 +245,7 @@ final class SourceVerificationTask {
   /// only if the origin or catalog is unavailable.
   private Future<Boolean> verifyFile(FileReplica replica) {
     return replicaVerifier
-        .verify(replica, tree.rateLimit())
+        .verifyForReport(replica, tree.rateLimit())
         .map(record -> {
           readBytes += replica.fingerprint().sizeBytes();
           corrupt += record.corruptSha256() == null ? 0 : 1;

@@ -34,7 +34,7 @@ import org.slf4j.event.Level;
 /// version.
 ///
 /// If the content has block checksums, every replica is verified against them by its origin, and a
-/// mismatch is handled like any other failure.
+/// mismatch is handled like any other failure. If it may be an edit, it ends the read instead.
 ///
 /// A stalled replica is abandoned only if an identical one exists. It may merely be slow, so it is
 /// retried after the others have failed.
@@ -297,7 +297,7 @@ final class FailoverContentSource implements ContentSource {
     private Future<List<Buffer>> failOver(KintsugiException failure) {
       input.close();
       reportIfCorrupt(current, failure);
-      if (closed || !started) {
+      if (closed || !started || (failure.is(FailureCode.CORRUPT) && current.mayHoldEdit())) {
         return Future.failedFuture(failure);
       }
       var next = nextIdenticalReplica(failure);

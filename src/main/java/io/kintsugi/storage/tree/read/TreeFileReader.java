@@ -24,6 +24,7 @@ import io.kintsugi.storage.tree.lookup.FileLocator;
 import io.kintsugi.storage.tree.lookup.FileReplica;
 import io.kintsugi.storage.tree.lookup.OriginRejections;
 import io.kintsugi.storage.tree.maintenance.BackgroundFileHasher;
+import io.kintsugi.storage.tree.maintenance.ReplicaHealer;
 import io.kintsugi.storage.tree.read.FailoverContentSource.Replicas;
 import io.kintsugi.storage.tree.read.FailoverContentSource.StallTimeout;
 import io.kintsugi.storage.tree.registry.FileOriginStateCache;
@@ -146,7 +147,11 @@ public final class TreeFileReader {
     return locator
         .find(tree, request.key())
         .compose(found -> {
-          if (found.version().primary().isCorrupt()) {
+          var primary = found.version().primary();
+          if (primary.isCorrupt() && primary.mayHoldEdit()) {
+            return Future.failedFuture(changedInPlace(request.key(), primary));
+          }
+          if (primary.isCorrupt()) {
             return Future.failedFuture(
                 KintsugiException.of(
                     FailureCode.CORRUPT,
@@ -157,6 +162,13 @@ public final class TreeFileReader {
           }
           return open(tree, request, found, planAttempts(found.version()), new OriginRejections());
         });
+  }
+
+  private static KintsugiException changedInPlace(String key, FileReplica replica) {
+    return KintsugiException.unavailable(
+        "Cannot read %s: its content on origin %s has changed, but its size and time have not. %s"
+            .formatted(key, replica.originId(), ReplicaHealer.HOW_TO_DECIDE),
+        FailureReason.KEY);
   }
 
   /// A replica to open and the version that it would serve.
@@ -210,6 +222,10 @@ public final class TreeFileReader {
           // Another replica would wait for the same memory.
           if (isChangedOrDeleted(failure) || failure.is(FailureReason.SLOW_DOWN)) {
             return Future.failedFuture(cause);
+          }
+          if (failure.is(FailureCode.CORRUPT) && attempt.first().mayHoldEdit()) {
+            return Future.failedFuture(
+                changedInPlace(request.key(), attempt.first()).withCause(cause));
           }
           failed.add(attempt.first().originId(), failure);
           return open(tree, request, found, remainingAttempts(attempts, failure), failed);

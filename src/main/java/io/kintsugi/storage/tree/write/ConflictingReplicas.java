@@ -42,14 +42,16 @@ final class ConflictingReplicas {
     return conflicting;
   }
 
-  /// An unhashed replica is assumed to match if size and modification time (in seconds) are equal.
+  /// An unhashed replica is assumed to match if size and modification time (in seconds) are equal,
+  /// unless it has been written to since it was last hashed.
   private static boolean matchesPrimary(
       FileContentVersion.ComparedReplica copy, Fingerprint primaryFingerprint) {
     return switch (copy.relation()) {
       case CHOSEN, SAME -> true;
       case UNVERIFIED ->
-          copy.replica().fingerprint().modified().getEpochSecond()
-              == primaryFingerprint.modified().getEpochSecond();
+          !copy.replica().isTouched()
+              && copy.replica().fingerprint().modified().getEpochSecond()
+                  == primaryFingerprint.modified().getEpochSecond();
       default -> false;
     };
   }

@@ -44,6 +44,9 @@ public final class TreeVerificationPrinter {
             file.path("reason").asText());
       }
     }
+    for (var mountPoint : status.path("missing_mounts")) {
+      out.println("no longer mounted: " + mountPoint.asText());
+    }
     if (status.hasNonNull("next")) {
       out.println("next verification: " + status.path("next").asText());
     }

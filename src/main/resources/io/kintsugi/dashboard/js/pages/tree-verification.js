@@ -1,15 +1,16 @@
 import { html, useState } from '../lib.js';
 import { can, request, url, useResource } from '../api.js';
-import { ActionButton, Card, Detail, Empty, Facts, Loaded, Status, Table, Time } from '../components.js';
+import { ActionButton, Card, ConfirmButton, Detail, Empty, Facts, Loaded, Status, Table, Time } from '../components.js';
 import * as format from '../format.js';
 import { describeSource } from './trees.js';
 
 const POLL_MILLIS = 3_000;
 const PAGE_SIZE = 50;
-const REPAIR_STATES = { found: 'warning', healing: 'info', waiting: 'warning', unrecoverable: 'danger', failed: 'danger' };
+const REPAIR_STATES = { found: 'warning', healing: 'info', waiting: 'warning', undecided: 'warning', unrecoverable: 'danger', failed: 'danger' };
 
 /** A run that could not read everything says nothing about what it has skipped. */
-function Outcome({ verification, corrupt }) {
+function Outcome({ verification, corrupt, missing_mounts: missing }) {
+  if (missing.length) return html`<${Status} tone="danger">No longer mounted: ${missing.join(', ')}<//>`;
   if (corrupt.length) return html`<${Status} tone="danger">${format.plural(corrupt.length, 'damaged copy', 'damaged copies')}<//>`;
   if (!verification) return html`<${Status} tone="secondary">Never verified<//>`;
   if (verification.sources.some(({ error }) => error)) return html`<${Status} tone="warning">Incomplete<//>`;
@@ -59,12 +60,25 @@ const PENDING_COLUMNS = [
   ['Since', (change) => html`<${Time} value=${change.created_at} />`],
 ];
 
-function DamageCard({ corrupt }) {
+function MarkCorruptButton({ name, sources, copy }) {
+  const source = sources.find(({ origin, path }) => origin === copy.origin && (!path || copy.path.startsWith(`${path}/`)));
+  if (!source) return null;
+  const key = copy.path.slice(source.path ? source.path.length + 1 : 0);
+  const mark = () => request('POST', url`/api/v1/trees/${name}/mark-corrupt?key=${key}`);
+  return html`
+    <${ConfirmButton} label="Mark as corrupt" title="Treat the change to ${key} as damage?" done="Marked as corrupt" action=${mark}>
+      Clients get the earlier content from another copy. If the tree heals files, the changed one moves to the quarantine.
+    <//>`;
+}
+
+function DamageCard({ name, corrupt }) {
+  const sources = useResource(url`/api/v1/trees/${name}`).data?.sources ?? [];
+  const decide = (copy) => can('admin') && copy.status === 'undecided' && html`<${MarkCorruptButton} name=${name} sources=${sources} copy=${copy} />`;
   const [shown, setShown] = useState(PAGE_SIZE);
   const more = html`<button class="btn btn-sm btn-default" onClick=${() => setShown(shown + PAGE_SIZE)}>Show more</button>`;
   return html`
     <${Card} title="Damaged copies" id="corrupt" actions=${corrupt.length > shown && more}>
-      <${Table} rows=${corrupt} limit=${shown} columns=${CORRUPT_COLUMNS} />
+      <${Table} rows=${corrupt} limit=${shown} columns=${[...CORRUPT_COLUMNS, ['', decide]]} />
     <//>`;
 }
 
@@ -90,6 +104,6 @@ export function VerificationTab({ settings: { name } }) {
         ${(data) => html`<${Summary} status=${data} /><${Table} rows=${data.verification?.sources ?? []} columns=${SOURCE_COLUMNS} />`}
       <//>
     <//>
-    ${status.data?.corrupt.length > 0 && html`<${DamageCard} corrupt=${status.data.corrupt} />`}
+    ${status.data?.corrupt.length > 0 && html`<${DamageCard} name=${name} corrupt=${status.data.corrupt} />`}
     ${can('admin') && html`<${PendingCard} name=${name} />`}`;
 }

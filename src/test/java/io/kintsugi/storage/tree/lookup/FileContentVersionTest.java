@@ -135,8 +135,8 @@ class FileContentVersionTest {
   }
 
   @Test
-  @DisplayName("B2: a replica with a changed tag loses to a verified one")
-  void unconfirmedReplicaLosesToVerifiedOne() {
+  @DisplayName("B2: a replica with a changed tag may hold an edit, so it stays the primary")
+  void touchedReplicaStaysPrimary() {
     var record = new FileRecord("a", "k", new Fingerprint(5, OLD, "t"), ONE, NEW, null);
     var unconfirmed =
         new FileReplica(new Source("a", "", 10), 0, "k", new Fingerprint(5, OLD, "other"), record);
@@ -145,7 +145,7 @@ class FileContentVersionTest {
             relations(
                 FileContentVersion.of(List.of(unconfirmed, verified), ConflictPolicy.PRIORITY)
                     .getFirst()))
-        .containsExactly("b chosen", "a unverified");
+        .containsExactly("a chosen", "b unverified");
     var other = replica("b", 20, 5, NEW, OTHER);
     assertThat(
             relations(

@@ -64,8 +64,8 @@ class TreeFaultsTest extends TreeMaintenanceFixture {
   }
 
   @Test
-  @DisplayName("B2: known corruption is remembered during a catalog outage")
-  void remembersCorruptionDuringCatalogOutage() {
+  @DisplayName("B2: no file is served without its hash during a catalog outage")
+  void lookupFailsDuringCatalogOutage() {
     addOrigin("a").put("k", "right");
     addOrigin("b").put("k", "right");
     createTreeWithTwoSources(OFF);
@@ -73,9 +73,7 @@ class TreeFaultsTest extends TreeMaintenanceFixture {
     files.origin("a").put("k", "wrong");
     assertThat(corruptionStates(verify())).containsExactly("a found");
     files.catalogReadFailure = outage;
-    files.catalogWriteFailure = outage;
-    assertThat(relation("k", "a")).isEqualTo(ReplicaRelation.CORRUPT);
-    assertThat(relation("k", "b")).isEqualTo(ReplicaRelation.CHOSEN);
+    assertFails(outage.code(), () -> find("k"));
   }
 
   @Test

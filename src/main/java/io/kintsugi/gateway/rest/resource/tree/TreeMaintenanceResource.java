@@ -14,6 +14,7 @@ import io.kintsugi.contract.tree.TreeMaintenanceContract.CorruptReplica;
 import io.kintsugi.contract.tree.TreeMaintenanceContract.GetMaintenanceStatus;
 import io.kintsugi.contract.tree.TreeMaintenanceContract.MaintenancePolicy;
 import io.kintsugi.contract.tree.TreeMaintenanceContract.MaintenanceStatus;
+import io.kintsugi.contract.tree.TreeMaintenanceContract.MarkCorrupt;
 import io.kintsugi.contract.tree.TreeMaintenanceContract.MirrorMode;
 import io.kintsugi.contract.tree.TreeMaintenanceContract.MirrorProgress;
 import io.kintsugi.contract.tree.TreeMaintenanceContract.SourceProgress;
@@ -46,12 +47,21 @@ public record TreeMaintenanceResource(MessageBus bus) {
         RestRoute.get("/api/v1/trees/{name}/verify", this::get),
         RestRoute.post("/api/v1/trees/{name}/verify", this::verify),
         RestRoute.delete("/api/v1/trees/{name}/verify", this::cancel),
+        RestRoute.post("/api/v1/trees/{name}/mark-corrupt", this::markCorrupt),
         RestRoute.get("/api/v1/durability/trees", _ -> durability()));
   }
 
   private Future<RestResponse> cancel(RestRequest httpRequest) {
     var name = httpRequest.bucket();
     return bus.request(TreeMaintenanceContract.CANCEL_VERIFICATION, new CancelVerification(name))
+        .map(maintenance -> RestResponse.data(toJson(name, maintenance)));
+  }
+
+  private Future<RestResponse> markCorrupt(RestRequest httpRequest) {
+    var name = httpRequest.bucket();
+    var key = httpRequest.query(query -> query.requiredText("key"));
+    httpRequest.addLogContext("object", key);
+    return bus.request(TreeMaintenanceContract.MARK_CORRUPT, new MarkCorrupt(name, key))
         .map(maintenance -> RestResponse.data(toJson(name, maintenance)));
   }
 
@@ -130,6 +140,7 @@ public record TreeMaintenanceResource(MessageBus bus) {
         .put("verification", verification == null ? null : toJson(verification))
         .put("next", ResponseEnvelope.timeOrNull(maintenance.nextVerification()))
         .put("corrupt", corrupt)
+        .put("missing_mounts", maintenance.missingMounts())
         .put("mirroring", mirroring == null ? null : toJson(mirroring));
   }
 

@@ -203,6 +203,18 @@ public final class TreesCommand extends CollectionCommand {
         result.path("corrupt").findValuesAsText("status").contains("unrecoverable"));
   }
 
+  @Command(
+      name = "mark-corrupt",
+      description = "Declares a file's unexplained change to be damage, not an edit.")
+  int markCorrupt(@Mixin ObjectArgument argument) {
+    var file = argument.name();
+    var query = new QueryString().add("key", file.key());
+    return printMessage(
+        api().post(path(file.bucket()) + "/mark-corrupt" + query, AdminApiClient.object()),
+        "Marked the changed replicas of %s as corrupt. They are repaired unless mirror is off."
+            .formatted(file.key()));
+  }
+
   /// Corruption is a failure even if it is already repaired, so that the result does not depend on
   /// whether the repair or the verification ends first.
   private static int verificationExitCode(JsonNode status) {
