@@ -1,11 +1,7 @@
 # shellcheck disable=SC2154 # bin/kintsugi sets $home.
 # `kintsugi server`: translates the command line and the variables of MinIO's server, and of Bitnami's
-# image, to `kintsugi serve`. Meant to be sourced. See docs/how-to/replace-minio.md.
-#
-# Each volume gets one directory, whose name no bucket can have:
-#   kintsugi_store/disk-N        the origin with that id
-#   kintsugi_store/node          the data directory, on one of the volumes
-#   kintsugi_store/cluster.key   a copy of the key, if there are several volumes
+# image, to those of a node, and starts that as the owner of the volumes. The node decides all about
+# what is on them; see VolumeStart. Meant to be sourced. See docs/how-to/replace-minio.md.
 
 STORE=kintsugi_store
 CLUSTER_ADVICE="run one container with all disks, as in 'server /data{1...4}', or set up a cluster as in docs/how-to/run-a-cluster.md."
@@ -17,7 +13,8 @@ refuse() {
 
 print_server_usage() {
   cat <<'TEXT'
-Usage: kintsugi server [--address [HOST]:PORT] [--console-address [HOST]:PORT] [--certs-dir DIR] DIR...
+Usage: kintsugi server [--address [HOST]:PORT] [--console-address [HOST]:PORT] [--certs-dir DIR]
+                       [--accept-risk NAME] DIR...
 
 Takes the arguments of MinIO's server and runs `kintsugi serve`, with S3 on port 9000, the dashboard on
 9001 and all state in the given directories. Needs MINIO_ROOT_USER and MINIO_ROOT_PASSWORD.
@@ -69,6 +66,11 @@ read_file() {
   } <"$path"
 }
 
+# Tells the node of a file whose change needs another translation, and so a real restart.
+note_file() {
+  options+=("--translated-file=$(realpath -ms -- "$1")")
+}
+
 read_arguments() {
   local option
   while [ $# -gt 0 ]; do
@@ -76,12 +78,13 @@ read_arguments() {
     option=$1
     [[ $option != -[a-z][a-z]* ]] || option=-$option
     case $option in
-      --address | --console-address | --certs-dir | -S | --config-dir | -C)
+      --address | --console-address | --certs-dir | -S | --config-dir | -C | --accept-risk)
         [ $# -gt 1 ] || refuse "$option needs a value."
         case $option in
           --address) address=$2 ;;
           --console-address) console_address=$2 ;;
           --certs-dir | -S) certs=$2 ;;
+          --accept-risk) export KINTSUGI_ACCEPT_RISK=${KINTSUGI_ACCEPT_RISK:-},$2 ;;
           *) certs=${certs:-$2/certs} ;;
         esac
         shift
@@ -121,6 +124,7 @@ read_environment_file() {
   take CONFIG_ENV_FILE
   [ -n "$value" ] || return 0
   [ -f "$value" ] && [ -r "$value" ] || refuse "MINIO_CONFIG_ENV_FILE names $value, which cannot be read; mount it, or unset the variable."
+  note_file "$value"
   read_file "$value"
   while IFS= read -r line; do
     [[ $line =~ $assignment ]] || continue
@@ -139,6 +143,7 @@ take_secret() {
   [ -z "$value" ] || [ -r "$file" ] || refuse "MINIO_$1_FILE names a file that user $UID cannot read; mount it, or unset the variable."
   take "$1" "$2"
   [ -f "$file" ] || return 0
+  note_file "$file"
   read_file "$file"
   value=$(sed -E 's/^\s+|\s+$//g' <<<"$value")
 }
@@ -202,6 +207,7 @@ find_certificates() {
   [ -z "$certs" ] || [ ! -e "$certs" ] || [ -x "$certs" ] || refuse "User $UID cannot open $certs; change its permissions."
   for directory in "${certs:-${HOME:-/root}/.minio/certs}" "${certs:-/certs}" ""; do
     [ ! -e "$directory/public.crt" ] && [ ! -e "$directory/private.key" ] || break
+    [ -z "$directory" ] || note_file "$directory/public.crt"
     ! compgen -G "${directory:-/nonexistent}/*/private.key" >/dev/null \
       || refuse "Certificates per host name are not supported; put one for all names into $directory/public.crt."
   done
@@ -277,128 +283,83 @@ check_volume() {
     "changes; give it an empty volume, and copy the data as in docs/how-to/move-on-one-machine.md."
 }
 
-# Sets $data, $disks, and $used_disks to those that hold a store. A disk keeps its id wherever it is
-# mounted. An empty volume gets the lowest free id, which is that of the disk that it replaces.
-find_directories() {
-  local volume found number=0 ids='' store first_store='' first_volume
-  data='' disks=() used_disks=()
-  for volume in "${volumes[@]}"; do
-    ids+=" $(compgen -G "$volume/$STORE/disk-*" | sed 's|.*/||' || true) "
-    # A volume that was left out has an outdated data directory.
-    found=$volume/$STORE/node
-    [[ ! -d $found || (-n $data && ! $found/node.lock -nt $data/node.lock) ]] || data=$found
-  done
-  for volume in "${volumes[@]}"; do
-    if ! found=$(compgen -G "$volume/$STORE/disk-*"); then
-      while [[ $ids == *" disk-$((++number)) "* ]]; do :; done
-      found=$volume/$STORE/disk-$number
-    fi
-    disks+=("${found##*/}=$found")
-    [ -e "$found/kintsugi-origin.json" ] || continue
-    used_disks+=("${disks[-1]}")
-    store=$(grep -so '"cluster_id":"[^"]*"' "$found/kintsugi-origin.json") || continue
-    [ -n "$first_store" ] || first_store=$store first_volume=$volume
-    [ "$store" = "$first_store" ] || refuse "$first_volume and $volume belong to different stores; give the volumes of only one."
-  done
-  data=${data:-${volumes[0]}/$STORE/node}
-}
-
-# Root only creates a directory on each volume. The node runs as the owner of the store; for a new
-# one, as the owner of the first volume or else as the user kintsugi. Sets $as_owner to that prefix.
-create_directories() {
-  local volume owner
+# The node runs as the owner of the store; for a new one, as the owner of the first volume or else as
+# the user kintsugi. Sets $as_owner to that prefix, and gives that user a directory on each volume.
+change_user() {
+  local volume owner used_stores=()
   as_owner=()
-  mkdir -p "${volumes[@]}" 2>/dev/null || true
-  if [ $UID = 0 ]; then
-    owner=$(stat -c %u:%g "${data%/node}" "${volumes[@]/%//$STORE}" "${volumes[0]}" 2>/dev/null | sed -n 1p) || true
-    # Root keeps a volume that is closed to others, unless one of them could have renamed it.
-    if [[ $owner == 0:* && ! -d $data ]] && id kintsugi >/dev/null 2>&1 \
-      && { [[ $(stat -c %A "${volumes[0]}" 2>/dev/null) == *[xt] ]] || ! is_controlled_by_root "${volumes[0]}"; }; then
-      owner=$(id -u kintsugi):$(id -g kintsugi)
-    fi
-    [[ $owner == 0:* ]] || as_owner=(setpriv --reuid "${owner%:*}" --regid "${owner#*:}" --clear-groups --no-new-privs)
-    "${as_owner[@]}" true 2>/dev/null \
-      || refuse "Root cannot change to another user in this container; run it with --user ${owner:-10001}, who must own the volumes."
-  fi
+  [ $UID = 0 ] || return 0
   for volume in "${volumes[@]}"; do
-    "${as_owner[@]}" test -x "$volume" || refuse "User ${owner:-$UID} cannot enter $volume; run chmod o+x on it, or change its owner."
-    [[ -d $volume/$STORE || -L $volume/$STORE ]] \
-      || install -d -m 0750 ${owner:+-o "${owner%:*}" -g "${owner#*:}"} "$volume/$STORE" 2>/dev/null || true
-    "${as_owner[@]}" test -w "$volume/$STORE" \
-      || refuse "User ${owner:-$UID} cannot write to $volume/$STORE; change the volume's owner, or the container's user."
+    [ ! -d "$volume/$STORE/node" ] || used_stores+=("$volume/$STORE")
   done
-  "${as_owner[@]}" mkdir -p -m 0750 "${disks[@]#*=}" || true # The node reports a disk that it cannot use.
-  # A power cut must not lose these directories, in which the node syncs its own.
-  [ -d "$data" ] || sync "${volumes[@]}" "${volumes[@]/%//$STORE}"
+  owner=$(stat -c %u:%g "${used_stores[@]}" "${volumes[@]/%//$STORE}" "${volumes[0]}" 2>/dev/null | sed -n 1p) || true
+  owner=${owner:-0:0}
+  # Root keeps a volume that is closed to others, unless one of them could have renamed it.
+  if [[ $owner == 0:* && ${#used_stores[@]} = 0 ]] && id kintsugi >/dev/null 2>&1 \
+    && { [[ $(stat -c %A "${volumes[0]}" 2>/dev/null) == *[xt] ]] || ! is_controlled_by_root "${volumes[0]}"; }; then
+    owner=$(id -u kintsugi):$(id -g kintsugi)
+  fi
+  [[ $owner != 0:* ]] || return 0
+  as_owner=(setpriv --reuid "${owner%:*}" --regid "${owner#*:}" --clear-groups --no-new-privs)
+  "${as_owner[@]}" true 2>/dev/null \
+    || refuse "Root cannot change to another user in this container; run it with --user $owner, who must own the volumes."
+  mkdir -p "${volumes[@]}" 2>/dev/null || true
+  for volume in "${volumes[@]}"; do
+    "${as_owner[@]}" test -x "$volume" || refuse "User $owner cannot enter $volume; run chmod o+x on it, or change its owner."
+    [[ -d $volume/$STORE || -L $volume/$STORE ]] \
+      || { install -d -m 0750 -o "${owner%:*}" -g "${owner#*:}" "$volume/$STORE" && sync "$volume"; } 2>/dev/null || true
+    "${as_owner[@]}" test -w "$volume/$STORE" \
+      || refuse "User $owner cannot write to $volume/$STORE; change the volume's owner, or the container's user."
+  done
 }
 
-# Copies standard input to a file that only the node's user can read, and keeps a differing old one.
-write_private_file() {
-  # shellcheck disable=SC2016
-  "${as_owner[@]}" sh -ec 'umask 077; cat >"$1.new"; sync "$1.new"
-    if cmp -s "$1.new" "$1"; then rm "$1.new"; else mv --backup="$2" "$1.new" "$1"; sync "${1%/*}"; fi' sh "$@"
+# Copies the certificate and its key to the given directory, where only the node's user can read them.
+copy_certificate() {
+  local file
+  for file in public.crt private.key; do
+    read_file "$certs/$file"
+    # shellcheck disable=SC2016
+    "${as_owner[@]}" sh -ec 'umask 077; cat >"$1.new"; mv "$1.new" "$1"' sh "$1/$file" <<<"$value"
+  done
+}
+
+certificate_version() {
+  stat -Lc '%i %s %z' "$certs/public.crt" "$certs/private.key" 2>/dev/null || true
+}
+
+# The node cannot see a renewal of files that only root can read, so root copies them until it ends.
+follow_certificate() {
+  local copied latest
+  copied=$(certificate_version)
+  copy_certificate "$1"
+  ( (
+    while sleep 1 && kill -0 $$ 2>/dev/null; do
+      latest=$(certificate_version)
+      [ "$latest" = "$copied" ] || {
+        copied=$latest
+        copy_certificate "$1" &
+        wait $! || echo "kintsugi: warning: cannot pass the changed certificate in $certs to the node" >&2
+      }
+    done
+  ) </dev/null >/dev/null &)
 }
 
 translate_tls() {
-  local file
   if [ -z "$certs" ]; then
     [ -n "${KINTSUGI_TLS:-}${KINTSUGI_TLS_CERT:-}" ] || options+=(--tls=off --allow-plain-http)
     return
   fi
   if ! "${as_owner[@]}" test -r "$certs/public.crt" -a -r "$certs/private.key"; then
-    for file in public.crt private.key; do
-      read_file "$certs/$file"
-      write_private_file "${data%/node}/$file" none <<<"$value"
-    done
-    certs=${data%/node}
+    follow_certificate "${volumes[0]}/$STORE"
+    certs=${volumes[0]}/$STORE
   fi
-  options+=("--tls-cert=$certs/public.crt" "--tls-key=$certs/private.key")
-}
-
-copy_cluster_key() {
-  local volume
-  for volume in "${volumes[@]}"; do
-    write_private_file "$volume/$STORE/cluster.key" numbered <<<"$1" \
-      || echo "kintsugi: warning: $volume has no copy of the cluster key" >&2
-  done
-}
-
-# Prints the first key in these files.
-read_cluster_key() {
-  { "${as_owner[@]}" grep -hsxE '[[:xdigit:]]{64}' "$@" || true; } | sed -n 1p
-}
-
-supplies_cluster_key() {
-  [ -n "${KINTSUGI_CLUSTER_KEY:-}${KINTSUGI_CLUSTER_KEY_FILE:-}" ]
-}
-
-# Any volume may be lost, so each needs the cluster key. A new node generates it within seconds.
-share_cluster_key() {
-  local key
-  [ ${#volumes[@]} -gt 1 ] && ! supplies_cluster_key || return 0
-  ( (
-    until key=$(read_cluster_key "$data/cluster.key") && [ -n "$key" ]; do
-      kill -0 $$ 2>/dev/null && sleep 0.5 || exit
-    done
-    copy_cluster_key "$key"
-  ) &)
-}
-
-# The marker repeats a recovery that was interrupted. The recovery refuses a key that does not fit.
-recover_lost_data_directory() {
-  local marker=${data%/node}/recovering status=0 directories=("${used_disks[@]#*=}") key=${KINTSUGI_CLUSTER_KEY:-}
-  [[ ${#used_disks[@]} != 0 && (-e $marker || ! -d $data) ]] || return 0
-  echo "The volume with the data directory is missing, so it is recovered from the others."
-  supplies_cluster_key || key=$(read_cluster_key "${directories[@]/%//../cluster.key}")
-  write_private_file "$marker" none </dev/null
-  KINTSUGI_CLUSTER_KEY=$key "${as_owner[@]}" "$home/bin/kintsugi" recover "${options[@]}" "${used_disks[@]}" || status=$?
-  [[ $status == [03] ]] || exit $status
-  "${as_owner[@]}" rm "$marker"
+  # Like MinIO, the node serves a renewed certificate by itself.
+  options+=("--tls-cert=$certs/public.crt" "--tls-key=$certs/private.key" --watch)
 }
 
 run_minio_server() {
   local value used='' ignored=() volumes=() options=() address='' console_address='' certs='' words word
-  local buckets=${KINTSUGI_BUCKETS:-} root_user root_password data disks used_disks as_owner
+  local buckets=${KINTSUGI_BUCKETS:-} root_user root_password as_owner
   read_arguments "$@"
   read_credentials
   take VOLUMES DATA_DIR
@@ -413,9 +374,7 @@ run_minio_server() {
   translate_credentials
 
   # Nothing has been written up to here.
-  find_directories
-  create_directories
-  options+=("--data=$data")
+  change_user
   translate_tls
   for word in "${ignored[@]}"; do echo "ignored: $word"; done
   [ ${#volumes[@]} -gt 1 ] \
@@ -423,7 +382,5 @@ run_minio_server() {
   export KINTSUGI_BUCKETS=$buckets
   unset "${!MINIO_@}"
   [ ${#as_owner[@]} = 0 ] || cd /
-  recover_lost_data_directory
-  share_cluster_key
-  exec "${as_owner[@]}" "$home/bin/kintsugi" serve "${options[@]}" "${disks[@]}"
+  exec "${as_owner[@]}" "$home/bin/kintsugi" serve-volumes "${options[@]}" "${volumes[@]/#/--volume=}"
 }

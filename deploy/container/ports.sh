@@ -6,7 +6,7 @@ node_option() {
 }
 
 runs_as_minio() {
-  [[ $(node_option data) == */kintsugi_store/node ]]
+  [ -n "$(node_option volume)" ]
 }
 
 scheme() {

@@ -14,18 +14,23 @@ import io.kintsugi.contract.access.AccessContract.InitialCredentials;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
 import io.kintsugi.node.AnalyticsProcess;
+import io.kintsugi.node.ClusterKeyCopy;
 import io.kintsugi.node.ClusterKeyException;
 import io.kintsugi.node.ConfigChecker;
 import io.kintsugi.node.ConfigReloader;
 import io.kintsugi.node.KintsugiNode;
 import io.kintsugi.node.LayoutReport;
+import io.kintsugi.node.MinioDriveCheck;
 import io.kintsugi.node.NodeStatusReader;
+import io.kintsugi.node.StartupFiles;
 import io.kintsugi.node.StartupPrerequisites;
 import io.kintsugi.node.cluster.StoreGuard;
+import io.kintsugi.tool.recover.VolumeStart;
 import io.vertx.core.Promise;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -58,19 +63,41 @@ public final class Main {
     if (command.equals("control") || command.equals("worker")) {
       return runAnalytics(command, Arrays.copyOfRange(args, 1, args.length));
     }
+    if (command.equals(VolumeStart.COMMAND)) {
+      return runOnVolumes(Arrays.copyOfRange(args, 1, args.length));
+    }
     boolean checkOnly = command.equals("config");
     if (checkOnly && (args.length == 1 || !args[1].equals("check"))) {
       boolean helpRequested = args.length > 1 && (args[1].equals("--help") || args[1].equals("-h"));
       NodeCommands.parser(NodeCommands.CONFIG_CHECK).usage(helpRequested ? System.out : System.err);
       return helpRequested ? 0 : 2;
     }
-    var commandLine =
-        NodeCommands.parser(
-            checkOnly ? NodeCommands.CONFIG_CHECK : command.equals("serve") ? "serve" : "dev");
-    NodeOptions options = commandLine.getCommand();
     int commandWords = checkOnly ? 2 : command.equals("serve") || command.equals("dev") ? 1 : 0;
+    return runNode(
+        checkOnly ? NodeCommands.CONFIG_CHECK : command.equals("serve") ? "serve" : "dev",
+        List.of(args).subList(commandWords, args.length),
+        List.of(),
+        List.of());
+  }
+
+  private static int runOnVolumes(String[] args) throws InterruptedException {
+    VolumeStart start;
     try {
-      commandLine.parseArgs(Arrays.copyOfRange(args, commandWords, args.length));
+      start = VolumeStart.prepare(args, System.getenv(), System.out, System.err);
+    } catch (RuntimeException e) {
+      System.err.println("kintsugi: " + e.getMessage());
+      return e instanceof CommandLine.ParameterException ? 2 : 1;
+    }
+    return runNode("serve", start.serveArguments(), start.keyCopies(), start.translatedFiles());
+  }
+
+  private static int runNode(
+      String command, List<String> args, List<ClusterKeyCopy> keyCopies, List<Path> translatedFiles)
+      throws InterruptedException {
+    var commandLine = NodeCommands.parser(command);
+    NodeOptions options = commandLine.getCommand();
+    try {
+      commandLine.parseArgs(args.toArray(String[]::new));
       if (commandLine.isUsageHelpRequested()) {
         commandLine.usage(System.out);
         return 0;
@@ -79,7 +106,7 @@ public final class Main {
         commandLine.printVersionHelp(System.out);
         return 0;
       }
-      if (checkOnly) {
+      if (command.equals(NodeCommands.CONFIG_CHECK)) {
         boolean offline =
             commandLine.getParseResult().hasMatchedOption(NodeCommands.OFFLINE_OPTION);
         return ConfigChecker.run(options.resolve(System.getenv()), offline, System.out) ? 0 : 1;
@@ -89,8 +116,9 @@ public final class Main {
       config.requireDisks();
       DataDirectoryLock.requireOwnerIfRoot(config.dataDir(), System.getProperty("user.name"));
       ConfigChecker.requireUsableDiskAtFirstStart(config);
+      MinioDriveCheck.checkFirstStart(config);
       exitWithParent(System.getenv());
-      serve(options, config, commandLine);
+      serve(options, config, commandLine, keyCopies, new StartupFiles(config, translatedFiles));
       return 0;
     } catch (ClusterKeyException e) {
       System.err.println("kintsugi: " + e.getMessage());
@@ -159,7 +187,12 @@ public final class Main {
             });
   }
 
-  private static void serve(NodeOptions options, NodeConfig config, CommandLine commandLine)
+  private static void serve(
+      NodeOptions options,
+      NodeConfig config,
+      CommandLine commandLine,
+      List<ClusterKeyCopy> keyCopies,
+      StartupFiles startupFiles)
       throws InterruptedException {
     LoggingConfigurator.apply(config.node(), config.logFormat(), config.logLevels());
     CrashPoint.armed()
@@ -171,8 +204,8 @@ public final class Main {
     Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(started, cancelled), "stop"));
     // A reload that is requested during startup waits for it.
     var reloader =
-        started.thenApply(
-            node -> new ConfigReloader(node, config, () -> options.resolve(System.getenv())));
+        started.thenApply(node ->
+            new ConfigReloader(node, config, () -> options.resolve(System.getenv()), startupFiles));
     // In development mode, SIGHUP keeps its meaning: closing the terminal stops the node.
     if (config.mode() == NodeMode.SERVE) {
       ConfigReloader.onHangup(() -> {
@@ -185,12 +218,13 @@ public final class Main {
     KintsugiNode node;
     try {
       StartupPrerequisites.await(config, cancelled.future());
-      node = KintsugiNode.start(config, cancelled.future());
+      node = KintsugiNode.start(config, keyCopies, cancelled.future());
       started.complete(node);
     } catch (RuntimeException | Error e) {
       started.completeExceptionally(e);
       throw e;
     }
+    node.serveReloads(reloader.join());
     reloader.join().keepCertificateValid();
     watchedFile.ifPresent(file -> reloader.join().watch(file, versions.orElseThrow()));
     if (config.mode() == NodeMode.SERVE) {

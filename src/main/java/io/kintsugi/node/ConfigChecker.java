@@ -51,6 +51,7 @@ public final class ConfigChecker {
   /// @param offline skips the database and the peers
   public static boolean run(NodeConfig config, boolean offline, PrintStream out) {
     DataDirectoryPreparer.requireSupportedPath(config.dataDir());
+    MinioDriveCheck.checkFirstStart(config);
     checkFiles(config).forEach(out::println);
     var findings = offline ? List.<CheckFinding>of() : checkRemote(config);
     findings.forEach(out::println);

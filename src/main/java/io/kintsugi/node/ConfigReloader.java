@@ -4,8 +4,13 @@ import io.kintsugi.common.config.ConfigDiff;
 import io.kintsugi.common.config.NodeConfig;
 import io.kintsugi.common.config.TlsCertificate;
 import io.kintsugi.common.filesystem.MountCheck;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.node.ConfigReloadContract;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
+import io.vertx.core.Context;
+import io.vertx.core.Future;
 import java.io.IOException;
 import java.lang.invoke.MethodHandleProxies;
 import java.lang.invoke.MethodHandles;
@@ -14,14 +19,17 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Reloads the configuration of a running node, on SIGHUP or when a file changes.
+/// Reloads the configuration of a running node, on SIGHUP, on request or when a file changes.
 ///
 /// Everything is read and validated before anything is applied, so an invalid file, certificate or
 /// origin changes nothing. [NodeConfig#withReloadableSettings] decides what is applied; the other
@@ -36,47 +44,110 @@ public final class ConfigReloader {
 
   private final KintsugiNode node;
   private final Supplier<NodeConfig> source;
+  private final StartupFiles startupFiles;
   private volatile NodeConfig current;
 
+  /// A configuration that has been read and validated.
+  ///
+  /// @param next what a reload applies of it
+  /// @param pending the changed settings and files that only a restart applies
+  private record Reload(
+      NodeConfig next, @Nullable TlsCertificate certificate, List<String> pending) {}
+
   /// @param source resolves the flags, the environment and the configuration file again
-  public ConfigReloader(KintsugiNode node, NodeConfig startupConfig, Supplier<NodeConfig> source) {
+  public ConfigReloader(
+      KintsugiNode node,
+      NodeConfig startupConfig,
+      Supplier<NodeConfig> source,
+      StartupFiles startupFiles) {
     this.node = node;
+    this.startupFiles = startupFiles;
     this.source = source;
     current = startupConfig;
   }
 
+  /// Applies what it can, and logs the rest.
   public synchronized void reload() {
-    NodeConfig requested;
-    NodeConfig next;
-    TlsCertificate certificate;
+    Reload reload;
     try {
-      requested = source.get();
-      requested.requireDisks();
-      next = current.withReloadableSettings(requested);
-      certificate = loadCertificate(next);
-      // The last check and the first change: only this verticle can refuse its settings.
-      node.reconfigure("origin", next).await();
+      reload = read();
+      reconfigureOrigins(reload);
     } catch (RuntimeException e) {
       LOG.error("Reload failed, keeping the previous configuration cause=\"{}\"", describe(e));
       return;
     }
-    var applied = ConfigDiff.changedSettings(current, next);
-    node.audit("reloadConfiguration", "settings=" + applied);
     try {
-      apply(next, certificate);
+      finish(reload);
     } catch (RuntimeException e) {
       LOG.error("Reload was applied only in part; repeat it cause=\"{}\"", describe(e));
-      return;
     }
+  }
+
+  /// Handles [ConfigReloadContract#RELOAD_CONFIG] once the node has started.
+  static void handleRequests(
+      Context context, MessageBus bus, CompletableFuture<ConfigReloader> started) {
+    Executor threads = Thread.ofPlatform().daemon().name("config-reload")::start;
+    context.runOnContext(_ ->
+        bus.handle(
+            ConfigReloadContract.RELOAD_CONFIG,
+            request ->
+                Future.fromCompletionStage(
+                        started.thenApplyAsync(
+                            reloader -> reloader.reloadCompletely(request.dryRun()), threads),
+                        context)
+                    .compose(outcome -> outcome)));
+  }
+
+  /// Applies every change, or refuses.
+  private synchronized Future<EmptyResponse> reloadCompletely(boolean dryRun) {
+    try {
+      var reload = read();
+      if (!reload.pending().isEmpty()) {
+        throw KintsugiException.conflict(
+            "Only a restart of its process or container applies the changes to %s."
+                .formatted(String.join(", ", reload.pending())));
+      }
+      if (!dryRun) {
+        reconfigureOrigins(reload);
+        finish(reload);
+      }
+      return Future.succeededFuture(new EmptyResponse());
+    } catch (RuntimeException e) {
+      LOG.warn("Requested reload failed cause=\"{}\"", describe(e));
+      return Future.failedFuture(KintsugiException.conflict(describe(e)).withCause(e));
+    }
+  }
+
+  private Reload read() {
+    var requested = source.get();
+    requested.requireDisks();
+    var next = current.withReloadableSettings(requested);
+    if (!next.shardOrigins().equals(current.shardOrigins())) {
+      MinioDriveCheck.checkAddedDisks(next, node.bus());
+    }
+    var pending = new ArrayList<>(ConfigDiff.changedSettings(next, requested));
+    startupFiles.findChanged().forEach(file -> pending.add(file.toString()));
+    return new Reload(next, loadCertificate(next), pending);
+  }
+
+  /// The last check and the first change: only this verticle can refuse its settings.
+  private void reconfigureOrigins(Reload reload) {
+    node.reconfigure("origin", reload.next()).await();
+  }
+
+  private void finish(Reload reload) {
+    var next = reload.next();
+    var applied = ConfigDiff.changedSettings(current, next);
+    node.audit("reloadConfiguration", "settings=" + applied);
+    apply(next, reload.certificate());
     if (!next.shardOrigins().equals(current.shardOrigins())) {
       MountCheck.findWarnings(next.shardOrigins(), next.dataDir())
           .forEach((id, warning) ->
               LOG.warn("Disk may not be mounted origin={} detail=\"{}\"", id, warning));
     }
     current = next;
-    var pending = ConfigDiff.changedSettings(next, requested);
-    if (!pending.isEmpty()) {
-      LOG.warn("Changed settings take effect after a restart settings={}", pending);
+    if (!reload.pending().isEmpty()) {
+      LOG.warn("Changed settings take effect after a restart settings={}", reload.pending());
     }
     LOG.info("Configuration reloaded applied={}", applied);
   }
@@ -193,7 +264,7 @@ public final class ConfigReloader {
     return files.stream().map(ConfigReloader::readVersion).toList();
   }
 
-  private static String readVersion(Path file) {
+  static String readVersion(Path file) {
     try {
       return Files.readAttributes(file, "lastModifiedTime,size,fileKey").toString();
     } catch (IOException _) {

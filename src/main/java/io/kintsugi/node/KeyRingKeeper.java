@@ -15,6 +15,7 @@ import io.kintsugi.contract.metadata.KeyRingContract.GetClusterKey;
 import io.kintsugi.contract.metadata.KeyRingContract.RingAdopted;
 import io.kintsugi.contract.metadata.KeyRingContract.SwapKeyRing;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.format.ClusterKey;
@@ -57,6 +58,7 @@ final class KeyRingKeeper {
   private final MessageBus bus;
   private final Path ringFile;
   private final KeyRing keys;
+  private final KeyCopyKeeper copies;
   private final ScheduledExecutorService executor =
       Executors.newSingleThreadScheduledExecutor(
           Thread.ofPlatform().daemon().name("key-ring").factory());
@@ -67,7 +69,7 @@ final class KeyRingKeeper {
   private volatile boolean saved;
 
   /// Loads the cluster keys, of which there must be one.
-  KeyRingKeeper(NodeConfig config, MessageBus bus) {
+  KeyRingKeeper(NodeConfig config, List<ClusterKeyCopy> keyCopies, MessageBus bus) {
     this.config = config;
     this.bus = bus;
     ringFile = config.dataDir().resolve("key-ring");
@@ -76,6 +78,7 @@ final class KeyRingKeeper {
     Stream.of(config.newClusterKeyFile(), config.rotatedClusterKeyFile())
         .filter(Files::exists)
         .forEach(file -> keys.addClusterKey(readKey(file)));
+    copies = new KeyCopyKeeper(keyCopies, keys);
     ProcessKeyRings.register(config.clusterKeyFile(), keys);
   }
 
@@ -135,6 +138,7 @@ final class KeyRingKeeper {
     if (abandoned) {
       swap(stored, keys.sealed());
     }
+    copies.catchUp(onDisks);
   }
 
   private void requireKeyOf(@Nullable SealedKeyRing ring) {
@@ -189,6 +193,8 @@ final class KeyRingKeeper {
             return Future.succeededFuture(new ClusterKeyText(key == null ? null : key.revealHex()));
           });
       bus.subscribe(CatalogJournalContract.FENCE_CHANGED, _ -> syncSoon());
+      // The volume of an origin may have been replaced.
+      bus.subscribe(OriginContract.ORIGIN_CHANGED, _ -> copies.doubt());
     });
     sync();
     keys.setListener(() -> {
@@ -215,6 +221,7 @@ final class KeyRingKeeper {
 
   private void syncIfDue() {
     try {
+      copies.renewIfInDoubt();
       if (!saved || config.cluster() != null) {
         sync();
       }
@@ -241,6 +248,7 @@ final class KeyRingKeeper {
       throw wrongKey(ring);
     }
     synced = ring;
+    copies.renew();
     // Until the store exists, the ring is provisional and must not replace a stored one.
     if (ring.version() > 1 || !isCatalogEmpty()) {
       save(ring);

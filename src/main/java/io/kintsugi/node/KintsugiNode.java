@@ -46,6 +46,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
@@ -80,6 +81,8 @@ public final class KintsugiNode {
   private final VerticleDeployer deployer;
   private final TlsIdentityKeeper tlsIdentity;
   private final ListenerCertificate certificate;
+  private final List<ClusterKeyCopy> keyCopies;
+  private final CompletableFuture<ConfigReloader> reloader = new CompletableFuture<>();
   private volatile NodeConfig config;
   private volatile @Nullable DatabaseSupervisor supervisor;
   private volatile @Nullable KeyRingKeeper keyRing;
@@ -87,12 +90,14 @@ public final class KintsugiNode {
   /// Starts Vert.x and joins the cluster, if there is one.
   private KintsugiNode(
       NodeConfig config,
+      List<ClusterKeyCopy> keyCopies,
       VerticleDeploymentConfig verticles,
       DatabaseLifecycle database,
       @Nullable DatabaseReplacer replacer,
       boolean offline,
       Future<Void> cancelled) {
     this.config = config;
+    this.keyCopies = keyCopies;
     this.verticles = verticles;
     this.cancelled = cancelled;
     var tracer =
@@ -118,9 +123,11 @@ public final class KintsugiNode {
   /// Starts the node and blocks until it is ready. On failure, stops whatever was started and
   /// throws [StartupException] or the failed component's exception.
   ///
+  /// @param keyCopies where the node keeps copies of its cluster key
   /// @param cancelled aborts the startup when it completes
-  public static KintsugiNode start(NodeConfig config, Future<Void> cancelled) {
-    return startWithUsableDatabase(config, cancelled, /* offline= */ false);
+  public static KintsugiNode start(
+      NodeConfig config, List<ClusterKeyCopy> keyCopies, Future<Void> cancelled) {
+    return startWithUsableDatabase(config, keyCopies, cancelled, /* offline= */ false);
   }
 
   /// Like [#start], but runs only what a catalog rebuild needs. The catalog stays fenced, so no
@@ -135,27 +142,28 @@ public final class KintsugiNode {
               .formatted(config.dataDir()));
     }
     return dryRun
-        ? runStartPhases(config, cancelled, /* offline= */ true, null)
-        : startWithUsableDatabase(config, cancelled, /* offline= */ true);
+        ? runStartPhases(config, List.of(), cancelled, /* offline= */ true, null)
+        : startWithUsableDatabase(config, List.of(), cancelled, /* offline= */ true);
   }
 
   /// Starts again with a new embedded database if the old one was the reason for a failure.
   private static KintsugiNode startWithUsableDatabase(
-      NodeConfig config, Future<Void> cancelled, boolean offline) {
+      NodeConfig config, List<ClusterKeyCopy> keyCopies, Future<Void> cancelled, boolean offline) {
     if (config.postgresUri() != null || (config.cluster() != null && !offline)) {
-      return runStartPhases(config, cancelled, offline, null);
+      return runStartPhases(config, keyCopies, cancelled, offline, null);
     }
     var replacer = new DatabaseReplacer(config);
     try {
-      return runStartPhases(config, cancelled, offline, replacer);
+      return runStartPhases(config, keyCopies, cancelled, offline, replacer);
     } catch (DatabaseSetupException e) {
       replacer.replaceAfterFailedStart(e, offline);
-      return runStartPhases(config, cancelled, offline, replacer);
+      return runStartPhases(config, keyCopies, cancelled, offline, replacer);
     }
   }
 
   private static KintsugiNode runStartPhases(
       NodeConfig config,
+      List<ClusterKeyCopy> keyCopies,
       Future<Void> cancelled,
       boolean offline,
       @Nullable DatabaseReplacer candidate) {
@@ -174,9 +182,10 @@ public final class KintsugiNode {
       database.checkServer();
       key.installSupplied();
       database.checkIntegrity(offline, cancelled);
-      node = new KintsugiNode(config, verticles, database, replacer, offline, cancelled);
+      node = new KintsugiNode(config, keyCopies, verticles, database, replacer, offline, cancelled);
       node.membership.checkPeers(node.vertx);
       node.enableTls();
+      ConfigReloader.handleRequests(node.vertx.getOrCreateContext(), node.bus(), node.reloader);
       node.deployVerticles(key);
       node.announceReady();
       node.startBackgroundWork();
@@ -233,6 +242,9 @@ public final class KintsugiNode {
   private void runStepAfter(String name, ClusterKeyCheck key) {
     if (name.equals("catalog")) {
       FormatStamp.upgrade(config.dataDir());
+      if (!factory.offline() && deployer.isRunning(name)) {
+        MinioDriveCheck.checkAddedDisks(config, bus());
+      }
       key.generateIfMissing(deployer.isRunning(name) ? bus() : null);
       try {
         keyRing().open(factory.storeGuard()::findKeyRings);
@@ -257,7 +269,7 @@ public final class KintsugiNode {
   private KeyRingKeeper keyRing() {
     var keeper = keyRing;
     if (keeper == null) {
-      keeper = new KeyRingKeeper(config, bus());
+      keeper = new KeyRingKeeper(config, keyCopies, bus());
       keyRing = keeper;
     }
     return keeper;
@@ -377,6 +389,11 @@ public final class KintsugiNode {
   /// Reloads a verticle's settings, after waiting for a replacement of the database to end.
   synchronized Future<?> reconfigure(String verticle, NodeConfig reloaded) {
     return deployer.reload(verticle, reloaded);
+  }
+
+  /// Lets the reloads that clients request proceed. Those from during the start have waited.
+  public void serveReloads(ConfigReloader created) {
+    reloader.complete(created);
   }
 
   /// Applies to the shutdown, and to verticles that are deployed again.

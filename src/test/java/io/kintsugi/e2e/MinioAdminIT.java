@@ -117,6 +117,47 @@ class MinioAdminIT {
   }
 
   @Test
+  void restartAppliesTheConfigurationFileOrIsRefused() throws Exception {
+    var file = node.data().resolve("kintsugi.toml");
+    var restart = "mc admin service restart s --json";
+    var reloadable = "[gc]\ngrace = '7m'\n";
+    try {
+      Files.writeString(file, reloadable + "[server]\ntrusted_proxies = ['10.0.0.1']\n");
+      assertThat(refusal(ROOT, restart)).contains("Only a restart", "server.trusted_proxies");
+      Files.writeString(file, "[gc]\ngrace = 'soon'\n");
+      assertThat(refusal(ROOT, restart)).contains("not 'soon'");
+      Files.writeString(file, reloadable);
+      mc(restart + " --dry-run");
+      assertThat(node.outputLines()).noneMatch(line -> line.contains("gc.grace]"));
+
+      mc(restart);
+      await()
+          .until(() -> node.outputLines().stream().anyMatch(line -> line.contains("gc.grace]")));
+    } finally {
+      Files.delete(file);
+    }
+  }
+
+  @Test
+  void aliasSetOfTheImageChecksTheKeys() throws Exception {
+    var scripts = Files.createDirectories(work.resolve("image/deploy/container"));
+    Files.writeString(scripts.resolve("ports.sh"), "s3_url() { echo \"$MINIO_URL\"; }");
+    var set =
+        "KINTSUGI_HOME=image bash '%s' alias set --api S3v4 local $MINIO_URL "
+            .formatted(Path.of("deploy/container/mc").toAbsolutePath());
+    mc("mc admin user add s quoted 'a\"b\\c :d-secret-key'");
+
+    mc(set + "$MINIO_ROOT_USER $MINIO_ROOT_PASSWORD");
+    mc("printf '%s\\n' quoted 'a\"b\\c :d-secret-key' | " + set);
+    assertThat(refusal(ROOT, set + "$MINIO_ROOT_USER wrong-secret-key"))
+        .contains("SignatureDoesNotMatch")
+        .doesNotContain("-secret-key");
+    assertThat(refusal(ROOT, set + "nobody $MINIO_ROOT_PASSWORD")).contains("InvalidAccessKeyId");
+    refusal(ROOT, set + "'' $MINIO_ROOT_PASSWORD");
+    mc("mc admin user remove s quoted");
+  }
+
+  @Test
   void policyWithAdminActionsGivesOnlyItsS3RightsAndSaysSo() throws Exception {
     Files.writeString(
         work.resolve("ops.json"),

@@ -3,12 +3,16 @@ package io.kintsugi.e2e;
 import static io.kintsugi.e2e.RunningMinio.ROOT;
 import static io.kintsugi.e2e.RunningMinio.secretOf;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.kintsugi.tool.cli.CliResult;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -78,16 +82,15 @@ class MinioInvocationIT {
   }
 
   @Test
-  void volumesOfTwoStoresAreRefusedBeforeAKeyIsCopied() throws Exception {
-    for (var number : List.of("1", "2")) {
-      var disk = Files.createDirectories(work.resolve("data" + number + "/kintsugi_store/disk-1"));
-      Files.writeString(
-          disk.resolve("kintsugi-origin.json"), "{\"cluster_id\":\"" + number + "\"}");
-      Files.writeString(disk.resolveSibling("cluster.key"), number.repeat(64));
-    }
+  void newStoreInsideADriveOfMinioIsRefused() throws Exception {
+    Files.createDirectories(work.resolve("drive/.minio.sys"));
 
-    assertThat(refusal("data1 data2", "A=")).contains("different stores");
-    assertThat(work.resolve("data2/kintsugi_store/cluster.key")).hasContent("2".repeat(64));
+    var result = runServer("data drive/kintsugi", "A=");
+
+    assertThat(result.exitCode()).isOne();
+    assertThat(result.output()).contains("inside the MinIO drive", "inside-minio-drive");
+    assertThat(work.resolve("drive/kintsugi/kintsugi_store/disk-2")).doesNotExist();
+    assertThat(work.resolve("data/kintsugi_store/node")).doesNotExist();
   }
 
   @ParameterizedTest
@@ -127,18 +130,21 @@ class MinioInvocationIT {
     assertThat(launch("", "closed")).contains("uid=0 ");
   }
 
-  @ParameterizedTest
-  @CsvSource({"data1 data2", "data2 data1"})
-  void returningVolumeDoesNotBringBackItsOutdatedDataDirectory(String volumes) throws Exception {
-    shell(
-        """
-        mkdir -p data{1,2}/kintsugi_store/node
-        touch -d yesterday data1/kintsugi_store/node/node.lock
-        touch data2/kintsugi_store/node/node.lock
-        """);
+  @Test
+  void rootPassesOnARenewedCertificateThatOnlyItCanRead() throws Exception {
+    prepareAsRoot("mkfifo -m 666 running");
+    var copy = work.resolve("own/kintsugi_store/public.crt");
+    var launched = new FutureTask<>(() -> launch("WAIT_FOR=$PWD/running", "-S closed own"));
+    Thread.ofPlatform().start(launched);
 
-    assertThat(launch("KINTSUGI_CLUSTER_KEY=supplied", volumes))
-        .contains("--data=" + work.toRealPath().resolve("data2/kintsugi_store/node"));
+    try {
+      await().untilAsserted(() -> assertThat(copy).hasContent("secret-of-root"));
+      shell("echo renewed > closed/public.crt");
+      await().untilAsserted(() -> assertThat(copy).hasContent("renewed"));
+    } finally {
+      shell("timeout 10 tee running </dev/null");
+    }
+    assertThat(launched.get()).contains("--watch");
   }
 
   /// The directory `own` belongs to the node's user, who cannot enter `closed`.
@@ -156,7 +162,7 @@ class MinioInvocationIT {
   private String launch(String variables, String arguments) throws Exception {
     var script =
         """
-        mkdir -p bin && printf '#!/bin/bash\\necho "uid=$UID login=$KINTSUGI_ADMIN_LOGIN $*"' > bin/kintsugi
+        mkdir -p bin && printf '#!/bin/bash\\necho "uid=$UID login=$KINTSUGI_ADMIN_LOGIN $*"; cat ${WAIT_FOR:-}' > bin/kintsugi
         chmod 755 bin bin/kintsugi
         id() { echo 4242; }
         export %s %s
@@ -175,20 +181,24 @@ class MinioInvocationIT {
     return new CommandRunner(work).runChecked("bash", "-ec", script);
   }
 
-  private String refusal(String arguments, String variable) throws Exception {
+  private CommandRunner.Result runServer(String arguments, String variable) throws Exception {
     var command = new ArrayList<>(List.of("env", "KINTSUGI_NO_BUILD=1"));
     command.addAll(CREDENTIALS);
     command.addAll(
         List.of(variable, Path.of("bin/kintsugi").toAbsolutePath().toString(), "server"));
     command.addAll(List.of(arguments.split(" ", -1)));
-    var result = new CommandRunner(work).run(command.toArray(String[]::new));
+    return new CommandRunner(work).run(command.toArray(String[]::new));
+  }
+
+  private String refusal(String arguments, String variable) throws Exception {
+    var result = runServer(arguments, variable);
     assertThat(result.exitCode()).as(result.output()).isEqualTo(2);
     assertThat(result.output()).hasLineCount(1).doesNotContain(". ");
     return result.output();
   }
 
   @Test
-  void storeLivesInItsVolumesAndSurvivesTheLossOfTheFirst() throws Exception {
+  void storeLivesInItsVolumesAndSurvivesTheLossOfTheFirstAfterARotation() throws Exception {
     Files.createDirectories(work.resolve("data1/from-mkdir"));
     var secret = Files.writeString(work.resolve("secret"), secretOf(ROOT) + "\n");
     var variables =
@@ -198,6 +208,7 @@ class MinioInvocationIT {
             "MINIO_DEFAULT_BUCKETS=private, site:download;inbox:upload",
             "MINIO_STS_DURATION=24h",
             "MINIO_UPDATE=off");
+    var token = "Authorization: Bearer " + ROOT + ":" + secretOf(ROOT);
     var body = NodeS3Client.randomBytes(1, 1 << 20);
     try (var node = start(variables, "data{1...3}");
         var s3 = RunningMinio.connect(node.s3Url(), ROOT)) {
@@ -222,6 +233,10 @@ class MinioInvocationIT {
       assertThat(node.outputLines())
           .contains("ignored: MINIO_UPDATE")
           .noneMatch(line -> line.contains("secret-key") || line.contains("KINTSUGI_TOKEN="));
+      assertThat(cli(node, "cluster-key", "rotate").code()).isZero();
+      var newKey = work.resolve("data2/kintsugi_store/cluster.key.new");
+      assertThat(cli(node, "cluster-key", "confirm", newKey.toString()).code()).isZero();
+      assertThat(newKey).doesNotExist();
       node.terminate();
     }
 
@@ -230,11 +245,43 @@ class MinioInvocationIT {
         var s3 = RunningMinio.connect(node.s3Url(), ROOT)) {
       assertThat(s3.get("from-mkdir", "large")).isEqualTo(body);
       assertThat(status(node.s3Url() + "/site/page")).isEqualTo("403");
-      var token = "Authorization: Bearer " + ROOT + ":" + secretOf(ROOT);
       var replace = node.httpUrl() + "/api/v1/origins/disk-1/replace";
       assertThat(status(replace, "-XPOST", "-H", token)).startsWith("20");
       assertThat(status(node.httpUrl() + "/api/v1/origins/disk-4", "-H", token)).isEqualTo("404");
     }
+  }
+
+  @Test
+  void restartByMcServesTheRenewedCertificateOrIsRefused() throws Exception {
+    var issue =
+        """
+        openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=%s \
+          -keyout certs/private.key -out certs/public.crt
+        """;
+    shell("mkdir certs; " + issue.formatted("first"));
+    var secret = Files.writeString(work.resolve("secret"), secretOf(ROOT));
+    var variables = List.of("MINIO_ROOT_USER=" + ROOT, "MINIO_ROOT_PASSWORD_FILE=" + secret);
+    var restart = "mc --insecure --json admin service restart s";
+    try (var node = start(variables, "--certs-dir", "certs", "data")) {
+      var served = "curl -skv %s/minio/health/live".formatted(node.s3Url());
+      shell(issue.formatted("second"));
+      assertThat(RunningMinio.administer(work, node.s3Url(), restart + "; " + served))
+          .containsPattern("CN ?= ?second");
+
+      shell(issue.formatted("third"));
+      await().until(() -> shell(served).contains("third"));
+
+      Files.writeString(secret, "another-password");
+      var refused = RunningMinio.shell(work, node.s3Url(), ROOT, restart);
+      assertThat(refused.exitCode()).isNotZero();
+      assertThat(refused.output()).contains("Only a restart", secret.toString());
+    }
+  }
+
+  private static CliResult cli(RunningNode node, String... arguments) {
+    var token = ROOT + ":" + secretOf(ROOT);
+    return CliResult.run(
+        Map.of("KINTSUGI_URL", node.httpUrl(), "KINTSUGI_TOKEN", token), arguments);
   }
 
   private RunningNode start(List<String> variables, String... volumes) {

@@ -3,6 +3,7 @@ package io.kintsugi.common.config;
 import io.kintsugi.contract.access.OidcSettings;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.PoolConfig;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.Secret;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -38,6 +39,7 @@ import org.jspecify.annotations.Nullable;
 /// @param cacheBytes maximum size of the content cache
 /// @param logFormat text or json
 /// @param logLevels log level by feature, or for `root`
+/// @param acceptedRisks those that the operator accepts for starts and reloads
 public record NodeConfig(
     NodeMode mode,
     String node,
@@ -71,6 +73,7 @@ public record NodeConfig(
     long metadataCacheBytes,
     String logFormat,
     Map<String, String> logLevels,
+    AcceptedRisks acceptedRisks,
     Path verticlesFile) {
   /// Publicly known S3 credentials for development mode.
   static final String DEV_ACCESS_KEY = "kintsugi";
@@ -154,6 +157,7 @@ public record NodeConfig(
         next.metadataCacheBytes,
         next.logFormat,
         next.logLevels,
+        acceptedRisks,
         verticlesFile);
   }
 

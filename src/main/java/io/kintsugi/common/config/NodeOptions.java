@@ -3,6 +3,7 @@ package io.kintsugi.common.config;
 import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.BuildVersion;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.MemoryBudgets;
@@ -96,6 +97,13 @@ public sealed class NodeOptions permits ServeOptions {
       description = "Reloads the configuration file and the certificate whenever they change.")
   private boolean watch;
 
+  @Option(
+      names = "--accept-risk",
+      paramLabel = "NAMES",
+      description =
+          "Comma-separated risks for which the start is not refused (KINTSUGI_ACCEPT_RISK).")
+  private @Nullable String acceptRisk;
+
   NodeMode mode() {
     return NodeMode.DEV;
   }
@@ -177,7 +185,17 @@ public sealed class NodeOptions permits ServeOptions {
                 DEFAULT_METADATA_CACHE_MB),
         settings.text(logFormat, "LOG_FORMAT", file.log().format(), "text"),
         resolveLogLevels(settings, file.log()),
+        resolveAcceptedRisks(settings),
         Path.of(settings.text(verticles, "VERTICLES", null, "verticles.json")));
+  }
+
+  private AcceptedRisks resolveAcceptedRisks(SettingResolver settings) {
+    try {
+      return AcceptedRisks.parse(settings.text(acceptRisk, "ACCEPT_RISK", null, ""));
+    } catch (IllegalArgumentException e) {
+      throw new StartupException(
+          "Invalid --accept-risk (KINTSUGI_ACCEPT_RISK): " + e.getMessage(), e);
+    }
   }
 
   private @Nullable Integer resolveGrpcPort(SettingResolver settings, @Nullable Integer fromFile) {

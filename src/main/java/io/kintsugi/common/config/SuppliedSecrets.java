@@ -18,7 +18,7 @@ public record SuppliedSecrets(
     @Nullable Path clusterKeyFile) {
   private static final int MIN_TOKEN_LENGTH = 16;
 
-  static SuppliedSecrets resolve(Map<String, String> env) {
+  public static SuppliedSecrets resolve(Map<String, String> env) {
     var token = read(env, "KINTSUGI_ADMIN_TOKEN");
     if (token != null && !token.matches("\\p{Graph}{" + MIN_TOKEN_LENGTH + ",}")) {
       throw new StartupException(

@@ -11,15 +11,20 @@ import io.kintsugi.core.format.OriginMarker;
 import io.kintsugi.metadata.journal.PoolMembership;
 import io.kintsugi.storage.origin.io.LocalWriterCheck;
 import io.kintsugi.tool.recover.DiskSurvey.Content;
+import io.kintsugi.tool.recover.DiskSurvey.Disk;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /// Reads a local disk's identity and signs of its use, without a database. Blocks, and never
@@ -27,7 +32,32 @@ import org.jspecify.annotations.Nullable;
 final class DiskReader {
   private static final int MAX_MEMBERSHIP_BYTES = 256 * 1024;
 
+  /// Reached only if a mount hangs.
+  private static final Duration DISK_TIMEOUT = Duration.ofSeconds(30);
+
   private DiskReader() {}
+
+  /// Reads the disks in parallel.
+  ///
+  /// @param arguments those that were named on the command line
+  static DiskSurvey survey(List<Path> roots, List<Path> arguments, KeyRing keys) {
+    var hung = new Content.Unusable("does not respond");
+    var reads = new LinkedHashMap<Path, CompletableFuture<Content>>();
+    for (var root : roots) {
+      reads.put(
+          root,
+          CompletableFuture.supplyAsync(() -> read(root, keys), Thread.ofPlatform().daemon()::start)
+              .completeOnTimeout(hung, DISK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS));
+    }
+    return new DiskSurvey(
+        reads.entrySet().stream()
+            .map(read ->
+                new Disk(
+                    read.getKey().toString(),
+                    arguments.contains(read.getKey()),
+                    read.getValue().join()))
+            .toList());
+  }
 
   static Content read(Path root, KeyRing keys) {
     var older = FormatMismatch.findOlderJournal(root);

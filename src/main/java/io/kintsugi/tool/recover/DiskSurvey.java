@@ -14,7 +14,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// The local disks given to a recovery, and the decision whether they are one store.
+/// The local disks given to a recovery or to `server`, and the decision whether they are one store.
 @Pure
 record DiskSurvey(List<Disk> disks) {
   static final String CLUSTER_ADVICE =
@@ -71,7 +71,7 @@ record DiskSurvey(List<Disk> disks) {
         .or(this::findDuplicate);
   }
 
-  private Optional<String> findSecondStore() {
+  Optional<String> findSecondStore() {
     var stores = new LinkedHashMap<String, List<Disk>>();
     for (var disk : disks) {
       var marker = disk.marker();
@@ -151,7 +151,7 @@ record DiskSurvey(List<Disk> disks) {
             problems + ". Mount the disk there, or leave the path out if the disk is lost.");
   }
 
-  private Optional<String> findReplacedDisk() {
+  Optional<String> findReplacedDisk() {
     return disks.stream()
         .filter(this::isReplaced)
         .findFirst()

@@ -6,6 +6,7 @@ import io.kintsugi.common.config.RecoverOptions;
 import io.kintsugi.common.host.HostEnvironment;
 import io.kintsugi.common.sql.DataDirectoryLock;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
+import io.kintsugi.node.MinioDriveCheck;
 import io.kintsugi.node.cluster.StoreGuard;
 import io.kintsugi.tool.cli.command.CommandContext;
 import io.kintsugi.tool.cli.output.TerminalSafePrintStream;
@@ -44,6 +45,7 @@ public final class RecoverCommand {
       var config = options.resolve(env);
       StoreGuard.requireCurrentFormat(config, /* everyDisk= */ false);
       DataDirectoryLock.requireOwnerIfRoot(config.dataDir(), System.getProperty("user.name"));
+      MinioDriveCheck.checkFirstStart(config);
       var input = RecoveryInput.check(options, parsed, config, env);
       configureLogging(config);
       return new NodeRecovery(input, new TerminalSafePrintStream(out), safeErr).run();

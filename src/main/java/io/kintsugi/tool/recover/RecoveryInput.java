@@ -13,16 +13,11 @@ import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.node.cluster.StoreGuard;
-import io.kintsugi.tool.recover.DiskSurvey.Content;
 import io.kintsugi.tool.recover.DiskSurvey.Disk;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.ParseResult;
 
 /// What a recovery starts from, after the checks that need no database.
@@ -35,9 +30,6 @@ record RecoveryInput(
     DiskSurvey survey,
     List<String> diskArguments,
     String serveCommand) {
-  /// Reached only if a mount hangs.
-  private static final Duration DISK_TIMEOUT = Duration.ofSeconds(30);
-
   /// Throws [StartupException] for input that cannot be recovered, before anything is created.
   static RecoveryInput check(
       RecoverOptions options, ParseResult parsed, NodeConfig config, Map<String, String> env) {
@@ -153,25 +145,11 @@ record RecoveryInput(
   }
 
   private static DiskSurvey readDisks(NodeConfig config, List<String> arguments, KeyRing keys) {
-    var argumentPaths = arguments.stream().map(ServeOptions::pathOf).toList();
-    var hung = new Content.Unusable("does not respond");
-    var reads = new LinkedHashMap<Path, CompletableFuture<Content>>();
-    config.shardOrigins().stream()
-        .filter(origin -> origin.kind() == OriginKind.LOCAL && origin.enabled())
-        .map(origin -> Path.of(origin.settings().getOrDefault("path", "")))
-        .forEach(root ->
-            reads.put(
-                root,
-                CompletableFuture.supplyAsync(
-                        () -> DiskReader.read(root, keys), Thread.ofPlatform().daemon()::start)
-                    .completeOnTimeout(hung, DISK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)));
-    return new DiskSurvey(
-        reads.entrySet().stream()
-            .map(read ->
-                new Disk(
-                    read.getKey().toString(),
-                    argumentPaths.contains(read.getKey()),
-                    read.getValue().join()))
-            .toList());
+    var roots =
+        config.shardOrigins().stream()
+            .filter(origin -> origin.kind() == OriginKind.LOCAL && origin.enabled())
+            .map(origin -> Path.of(origin.settings().getOrDefault("path", "")))
+            .toList();
+    return DiskReader.survey(roots, arguments.stream().map(ServeOptions::pathOf).toList(), keys);
   }
 }

@@ -90,6 +90,7 @@ public final class MinioAdminHandler {
     routes.addAll(new MinioKeyCalls(env.bus()).routes());
     routes.addAll(new MinioStoreCalls(env).routes());
     routes.addAll(new MinioConfigCalls(env, region).routes());
+    routes.addAll(new MinioServiceCalls(env).routes());
     routes.add(MinioAdminRoute.plain("GET trace", "listRequests", _ -> Future.succeededFuture()));
     traces = new MinioTraceStream(env);
   }

@@ -1,7 +1,6 @@
 package io.kintsugi.gateway.s3.admin;
 
 import static io.kintsugi.gateway.s3.admin.MinioAdminRoute.encrypted;
-import static io.kintsugi.gateway.s3.admin.MinioAdminRoute.plain;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.contract.notification.CatalogNotificationContract;
@@ -17,7 +16,6 @@ import io.kintsugi.gateway.s3.admin.MinioAdminRoute.Call;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.S3Region;
 import io.vertx.core.Future;
-import io.vertx.core.json.JsonObject;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -26,7 +24,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Translates `mc admin config` and `mc admin service`.
+/// Translates `mc admin config`.
 ///
 /// A webhook is a notification target. Any other setting is refused unless it holds already. Errors
 /// never quote a request, which can hold secrets anywhere.
@@ -55,8 +53,7 @@ final class MinioConfigCalls {
     return List.of(
         encrypted("PUT set-config-kv", "setConfig", this::set),
         encrypted("GET get-config-kv", "getConfig", this::get),
-        encrypted("DELETE del-config-kv", "deleteNotificationTarget", this::reset),
-        plain("POST service", "skipRestart", this::restart));
+        encrypted("DELETE del-config-kv", "deleteNotificationTarget", this::reset));
   }
 
   /// Returns the subsystem and target that a request starts with, or an empty text.
@@ -180,18 +177,5 @@ final class MinioConfigCalls {
       throw KintsugiException.invalid("Reset the whole webhook, or set the key to a new value.");
     }
     return env.bus().request(CatalogNotificationContract.DELETE_TARGET, request).mapEmpty();
-  }
-
-  /// Scripts restart MinIO to apply settings. Here each has taken effect when it was accepted.
-  private Future<?> restart(Call call) {
-    if (!call.param("action").equals("restart")) {
-      throw S3GatewayException.notImplemented(
-          "Kintsugi has not implemented this action. Stop the node's process or container instead.");
-    }
-    return Future.succeededFuture(
-        new JsonObject()
-            .put("action", "restart")
-            .put("dryRun", call.param("dry-run").equals("true"))
-            .put("results", List.of(JsonObject.of("host", env.node()))));
   }
 }

@@ -308,6 +308,9 @@ final class MinioIdentityCalls {
   private Future<?> attach(JsonNode body, MinioDirectory all, boolean attach) {
     var names = texts(body.path("policies")).stream().map(all::policy).toList();
     var group = body.path("group").asText("");
+    if (names.isEmpty() || group.isEmpty() == body.path("user").asText("").isEmpty()) {
+      throw KintsugiException.invalid("Name at least one policy, and either a user or a group.");
+    }
     var subject = group.isEmpty() ? body.path("user").asText() : group;
     if (!attach) {
       return changePolicies(subject, !group.isEmpty(), List.of(), names, all)

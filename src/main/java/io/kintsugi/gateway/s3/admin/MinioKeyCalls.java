@@ -104,6 +104,9 @@ final class MinioKeyCalls {
     var key = all.account(call.param("accessKey"));
     var old = describe(key, all);
     var status = body.path("newStatus").asText("");
+    if (!status.matches("(on|off|enabled|disabled)?")) {
+      throw KintsugiException.invalid("The status must be on or off.");
+    }
     Future<?> replaced =
         body.size() == (body.has("newStatus") ? 1 : 0)
             ? Future.succeededFuture()

@@ -22,6 +22,7 @@ import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
 import io.kintsugi.contract.origin.OriginCapacityContract.OriginSpace;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.BuildVersion;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.s3.admin.MinioAdminRoute.Call;
 import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
@@ -69,6 +70,12 @@ final class MinioStoreCalls {
   /// Older clients send `quota`, and newer ones `size`. Zero removes the limit, as it does here.
   private Future<?> setQuota(Call call) {
     var body = call.json();
+    if (!body.path("quotatype").asText("").matches("(hard)?")
+        || body.path("rate").asLong() != 0
+        || body.path("requests").asLong() != 0) {
+      throw KintsugiException.invalid(
+          "Only a hard limit on the size can be set here. Use an expiry rule instead of a FIFO quota.");
+    }
     var quota =
         new QuotaChange(Math.max(body.path("quota").asLong(), body.path("size").asLong()), null);
     return env.bus()
