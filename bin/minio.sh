@@ -148,8 +148,20 @@ take_secret() {
   value=$(sed -E 's/^\s+|\s+$//g' <<<"$value")
 }
 
+# MinIO's image sets these variables itself, and container managers keep them when the image changes.
+# They count only if their file exists.
+drop_image_defaults() {
+  local default variable file
+  for default in CONFIG_ENV=config.env {ACCESS_KEY,ROOT_USER}=access_key {SECRET_KEY,ROOT_PASSWORD}=secret_key \
+    KMS_SECRET_KEY=kms_master_key; do
+    variable=MINIO_${default%=*}_FILE file=${default#*=}
+    [[ ${!variable:-} != "$file" || -e $file || -e /run/secrets/$file ]] || unset "$variable"
+  done
+}
+
 # Sets $root_user and $root_password, which may be empty.
 read_credentials() {
+  drop_image_defaults
   read_environment_file
   take_secret ROOT_USER ACCESS_KEY access_key
   root_user=$value

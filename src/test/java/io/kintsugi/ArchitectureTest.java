@@ -585,7 +585,8 @@ class ArchitectureTest {
             .map(field -> field.getOwner().getSimpleName() + "." + field.getName())
             // Each periodic job serves this call under its own address.
             .filter(method -> !method.equals("JobContract.GET_JOB"))
-            // The node itself replaces its database and keeps its keys.
+            // The node itself replaces its database, reloads its configuration and keeps its keys.
+            .filter(method -> !method.equals("ConfigReloadContract.RELOAD_CONFIG"))
             .filter(method -> !method.equals("DatabaseContract.REPLACE"))
             .filter(method -> !method.matches("KeyRingContract.(SYNC_KEYS|GET_CLUSTER_KEY)"))
             .toList();

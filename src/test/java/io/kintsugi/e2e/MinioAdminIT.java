@@ -131,8 +131,7 @@ class MinioAdminIT {
       assertThat(node.outputLines()).noneMatch(line -> line.contains("gc.grace]"));
 
       mc(restart);
-      await()
-          .until(() -> node.outputLines().stream().anyMatch(line -> line.contains("gc.grace]")));
+      await().until(() -> node.outputLines().stream().anyMatch(line -> line.contains("gc.grace]")));
     } finally {
       Files.delete(file);
     }

@@ -82,6 +82,18 @@ class MinioInvocationIT {
   }
 
   @Test
+  void defaultsOfMinioImageCountOnlyIfTheirFilesExist() throws Exception {
+    var defaults =
+        "MINIO_CONFIG_ENV_FILE=config.env MINIO_ROOT_USER_FILE=access_key"
+            + " MINIO_SECRET_KEY_FILE=secret_key MINIO_KMS_SECRET_KEY_FILE=kms_master_key";
+    shell("chmod 755 .");
+    assertThat(launch(defaults, "data")).contains("login=" + ROOT);
+
+    Files.writeString(work.resolve("kms_master_key"), "key");
+    assertThat(launch(defaults, "data")).contains("would weaken");
+  }
+
+  @Test
   void newStoreInsideADriveOfMinioIsRefused() throws Exception {
     Files.createDirectories(work.resolve("drive/.minio.sys"));
 
