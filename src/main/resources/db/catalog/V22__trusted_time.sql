@@ -29,7 +29,8 @@ SELECT declare_journaled_table('clock_checkpoint');
 
 -- Between two ticks the date is followed, but only as far as the next tick can be away.
 CREATE VIEW trusted_time AS
-SELECT least(now(), trusted + gain) AS trusted, least(now(), shown + gain) AS steady,
+SELECT least(now(), coalesce(trusted + gain, (SELECT p.trusted FROM clock_checkpoint p))) AS trusted,
+       least(now(), shown + gain) AS steady,
        coalesce(steady_since, now()) AS steady_since
   FROM (SELECT) always LEFT JOIN trusted_clock ON true, LATERAL (
     SELECT CASE WHEN now() <= shown + interval '45 s'
@@ -53,7 +54,8 @@ DECLARE
   allowed double precision;
   step double precision;
 BEGIN
-  INSERT INTO trusted_clock (shown, trusted, steady_since) VALUES (now(), now(), now())
+  -- A row that a damaged page has lost must not make the date trusted.
+  INSERT INTO trusted_clock (shown, trusted, steady_since) SELECT trusted, trusted, trusted FROM trusted_time
   ON CONFLICT DO NOTHING;
   SELECT * INTO c FROM trusted_clock FOR UPDATE;
   moment := clock_timestamp();

@@ -67,10 +67,10 @@ class ObjectExpiryIT {
     assertThat(BucketUsageAudit.countMismatches(catalog)).isZero();
   }
 
-  /// Without its row, the clock trusts the date. Nothing ticks it here.
+  /// Without its rows, the clock trusts the date. Nothing ticks it here.
   @BeforeEach
   void trustDate() {
-    catalog.sql("DELETE FROM trusted_clock");
+    catalog.sql("DELETE FROM trusted_clock; DELETE FROM clock_checkpoint");
   }
 
   @BeforeEach

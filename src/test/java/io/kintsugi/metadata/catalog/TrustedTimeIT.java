@@ -52,7 +52,7 @@ class TrustedTimeIT {
 
   @BeforeEach
   void resetClock() {
-    catalog.sql("DELETE FROM trusted_clock");
+    catalog.sql("DELETE FROM trusted_clock; DELETE FROM clock_checkpoint");
   }
 
   private TrustedClock startNode() {
@@ -148,6 +148,9 @@ class TrustedTimeIT {
     moveDate(DAY.multipliedBy(45));
     catalog.call(CatalogClockContract.CORRECT_TIMES, new CorrectTimes(false));
     assertThat(lagAfterRebuild()).isEqualTo(DAY.multipliedBy(45));
+    catalog.sql("DELETE FROM trusted_clock");
+    startNode();
+    assertThat(lag(catalog)).as("after the loss of its row").isEqualTo(DAY.multipliedBy(45));
 
     assertThat(catalog.call(CatalogClockContract.TRUST_DATE, new TrustDate()).lag()).isZero();
     assertThat(lagAfterRebuild()).isZero();

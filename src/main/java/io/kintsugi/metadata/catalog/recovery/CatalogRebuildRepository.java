@@ -63,7 +63,7 @@ public final class CatalogRebuildRepository {
 
   private static final String TRUNCATE_TABLES =
       """
-      TRUNCATE bucket, origin, policy, version, retained_version,
+      TRUNCATE read_hold, trusted_clock, bucket, origin, policy, version, retained_version,
                object, segment, location, upload, part, change,
                write_session, refused_write, garbage_shard, gc_stats, origin_verify_stats,
                origin_outage, scan, scan_issue, coverage, pack_coverage, origin_fault,
