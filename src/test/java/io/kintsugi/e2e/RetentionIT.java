@@ -83,7 +83,7 @@ class RetentionIT {
     store.put("records", "log", BODY);
     var version = s3.headObject(b -> b.bucket("records").key("ledger")).versionId();
     cli("expiry add old --bucket records --prefix log --set expire_after=30d");
-    // The version was locked for a day, and then the date jumped by 45 days.
+    // The version was locked for five days, and then the date jumped by 45 days.
     sql(
         """
         WITH clock AS (
@@ -91,7 +91,7 @@ class RetentionIT {
         ), aged AS (UPDATE object SET created = created - interval '45 days' WHERE key = 'log')
         UPDATE version SET attributes = attributes || jsonb_build_object(
                  'lock:retention-mode', 'COMPLIANCE',
-                 'lock:retention-until', utc_minute(now() - interval '44 days') || ':00Z')
+                 'lock:retention-until', to_char(current_date - 40, 'YYYY-MM-DD') || 'T00:00:00Z')
          WHERE key = 'ledger' RETURNING key
         """);
     Runnable delete =
@@ -104,6 +104,9 @@ class RetentionIT {
     sweep();
     assertThat(store.find("records", "log")).isNotNull();
     assertThat(cli("expiry clock").out()).contains("45d", "confirm-date");
+    await()
+        .atMost(Duration.ofMinutes(1))
+        .until(() -> cli("status").out().contains("The date is not confirmed"));
     assertConforms(POLICY + "/clock", POLICY + "/clock");
     var refusal = CliResult.run(Map.of("KINTSUGI_URL", node.httpUrl()), "expiry", "confirm-date");
     assertThat(refusal.err()).contains("Locks that end: 1.", "expire: 1.", "date-jump");

@@ -243,6 +243,11 @@ public final class SafetyAssessment {
     if (database == null || database.pendingCheck() != null) {
       add(database == null ? "input-missing" : "database-unchecked", List.of("the database"), "");
     }
+    var host = health.node() == null ? null : health.node().host();
+    if (host != null && Boolean.TRUE.equals(host.dateUnconfirmed())) {
+      add("date-unconfirmed", List.of("clock"), "");
+      explained.add("DateUnconfirmed");
+    }
     addSharedHardware(lead.equals(EMPTY) ? List.of() : health.origins());
   }
 

@@ -9,6 +9,7 @@ import { MarkLostButton, RebuildTime } from './pages/healing.js';
 const CONTROLS = Object.entries({
   'healing-stopped': 'start-system',
   'healing-off': 'enable-healing',
+  'date-unconfirmed': 'expiry',
   'objects-unreadable': 'scan',
   'objects-without-spare': 'origins',
   'objects-without-parity': 'origins',

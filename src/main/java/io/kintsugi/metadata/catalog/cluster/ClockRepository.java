@@ -58,7 +58,8 @@ final class ClockRepository {
        WHERE bucket_id IN (SELECT bucket_id FROM bucket JOIN bucket_document ON bucket = name
                             WHERE kind = 'object-lock')
          AND deleted_seq IS NULL AND attributes ->> $1::text COLLATE "C"
-             BETWEEN (SELECT utc_minute(trusted_now())) AND (SELECT utc_minute(now()) || '~')
+             BETWEEN (SELECT to_char(trusted_now() AT TIME ZONE 'UTC', $2::text))
+                 AND (SELECT to_char(now() AT TIME ZONE 'UTC', $2::text) || 'Z')
       """;
 
   /// Segments reveal the times that a rebuild has restored. An advance that a crash undoes is
@@ -223,7 +224,7 @@ final class ClockRepository {
 
   static Future<EndingLocks> countEndingLocks(Database counts) {
     return counts
-        .query(COUNT_ENDING_LOCKS, VersionAttributes.RETAIN_UNTIL)
+        .query(COUNT_ENDING_LOCKS, VersionAttributes.RETAIN_UNTIL, "YYYY-MM-DD\"T\"HH24:MI:SS")
         .map(rows -> new EndingLocks(rows.iterator().next().getLong(0)));
   }
 

@@ -11,7 +11,6 @@ import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.metadata.catalog.cluster.TrustedTime;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
@@ -86,29 +85,32 @@ public final class CatalogRetentionHandlers {
             request.dryRunRules() == null
                 ? Future.failedFuture(KintsugiException.invalid("A preview needs rules"))
                 : byDate.expire(request));
-    handleChange(dispatcher, queue, RetentionContract.CHANGE_RETENTION_POLICY, policies::change);
-    handleChange(dispatcher, queue, RetentionContract.RESTORE_RETENTION_POLICY, policies::restore);
+    dispatcher.handle(
+        RetentionContract.CHANGE_RETENTION_POLICY,
+        JOURNAL_SYNC,
+        limited(dispatcher, queue, policies::change));
+    dispatcher.handle(
+        RetentionContract.RESTORE_RETENTION_POLICY,
+        JOURNAL_SYNC,
+        limited(dispatcher, queue, policies::restore));
   }
 
-  private static void handleChange(
+  /// Subjects the changes of a bucket's policy to its owner's rate and turn.
+  private static Function<ChangeRetentionPolicy, Future<RetentionPolicy>> limited(
       CatalogDispatcher dispatcher,
       TenantTaskQueue queue,
-      RpcMethod<ChangeRetentionPolicy, RetentionPolicy> method,
       Function<ChangeRetentionPolicy, Future<RetentionPolicy>> save) {
     var env = dispatcher.env();
-    dispatcher.handle(
-        method,
-        JOURNAL_SYNC,
-        dispatcher
-            .metadataRate()
-            .byBucket(
-                ChangeRetentionPolicy::bucket,
-                request ->
-                    request.bucket() == null
-                        ? save.apply(request)
-                        : dispatcher.invalidateDocuments(
-                            request.bucket(),
-                            inTurn(env, queue, request.bucket(), () -> save.apply(request)))));
+    return dispatcher
+        .metadataRate()
+        .byBucket(
+            ChangeRetentionPolicy::bucket,
+            request ->
+                request.bucket() == null
+                    ? save.apply(request)
+                    : dispatcher.invalidateDocuments(
+                        request.bucket(),
+                        inTurn(env, queue, request.bucket(), () -> save.apply(request))));
   }
 
   /// Keeps the requests for one owner's rules, which can be large, to one database connection.
