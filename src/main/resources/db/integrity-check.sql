@@ -4,9 +4,6 @@
 CREATE FUNCTION pg_temp.get_raw_page(text, bigint) RETURNS bytea
   AS '$libdir/pageinspect', 'get_raw_page_1_9' LANGUAGE c STRICT;
 
-CREATE FUNCTION pg_temp.get_raw_page(text, fork text, bigint) RETURNS bytea
-  AS '$libdir/pageinspect', 'get_raw_page_fork_1_9' LANGUAGE c STRICT;
-
 CREATE FUNCTION pg_temp.bt_page_items(page bytea, OUT itemoffset smallint, OUT ctid tid,
     OUT itemlen smallint, OUT nulls bool, OUT vars bool, OUT data text, OUT dead bool,
     OUT htid tid, OUT tids tid[]) RETURNS SETOF record
@@ -46,59 +43,6 @@ BEGIN
     END IF;
   END LOOP;
   RETURN found_zero;
-END $$;
-
--- Returns whether the free space map lists a block as empty. A leaf of the map has one byte for each of
--- 4,069 blocks from offset 4,123 on, and each 4,069 leaves follow a further page (freespace.c).
-CREATE FUNCTION pg_temp.is_listed_as_empty(heap regclass, block bigint) RETURNS bool LANGUAGE sql AS $$
-  SELECT CASE WHEN leaf < pg_relation_size(heap, 'fsm') / 8192
-              THEN get_byte(pg_temp.get_raw_page(heap::text, 'fsm', leaf), 4123 + (block % 4069)::int) = 255
-              ELSE false END
-    FROM (SELECT block / 4069 + block / 4069 / 4069 + 2 AS leaf) address
-$$;
-
--- A table grows by up to 512 pages of zeros at once, which only its indexes can prove unused. Among
--- its last 512, this therefore ignores those that are listed as empty, and a run of them at the end.
-CREATE FUNCTION pg_temp.has_zero_page_in_tail(heap regclass, blocks bigint) RETURNS bool
-LANGUAGE sql AS $$
-  WITH tail AS MATERIALIZED (
-    SELECT block, get_byte(pg_temp.get_raw_page(heap::text, block), 19) = 0 AS zero
-      FROM generate_series(blocks - 512, blocks - 1) block
-  ), used AS (SELECT max(block) AS last FROM tail WHERE NOT zero)
-  SELECT EXISTS (SELECT FROM tail, used WHERE zero AND (block < last OR last = blocks - 2)
-                    AND NOT pg_temp.is_listed_as_empty(heap, block))
-$$;
-
--- Reads the tail and the pages that have changed since the last vacuum, and gives up after a second,
--- because requests wait for it. After its 24-byte header, a page of the visibility map has two bits
--- for each of 32,672 blocks.
-CREATE FUNCTION pg_temp.has_unvacuumed_zero_page(heap regclass) RETURNS bool LANGUAGE plpgsql AS $$
-DECLARE
-  name text := heap::text;
-  blocks bigint;
-  map bytea;
-  deadline timestamptz := clock_timestamp() + '1 s';
-BEGIN
-  -- Locks the table against truncation.
-  EXECUTE format('SELECT FROM %s LIMIT 0', heap);
-  blocks := pg_temp.page_count(heap);
-  IF blocks > 4096 THEN
-    IF pg_temp.has_zero_page_in_tail(heap, blocks) THEN
-      RETURN true;
-    END IF;
-    blocks := blocks - 512;
-  END IF;
-  FOR map_block IN 0 .. blocks / 32672 LOOP
-    EXIT WHEN clock_timestamp() > deadline;
-    map := CASE WHEN map_block < pg_relation_size(heap, 'vm') / 8192
-                THEN pg_temp.get_raw_page(name, 'vm', map_block) END;
-    IF EXISTS (SELECT FROM generate_series(0, least(32672, blocks - map_block * 32672)::int - 1) n
-                WHERE CASE WHEN get_bit(map, 24 * 8 + 2 * n) = 1 OR clock_timestamp() > deadline THEN false
-                      ELSE get_byte(pg_temp.get_raw_page(name, map_block * 32672 + n), 19) = 0 END) THEN
-      RETURN true;
-    END IF;
-  END LOOP;
-  RETURN false;
 END $$;
 
 -- The entries of an index, and the row addresses to which they refer.

@@ -5,14 +5,17 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.tool.cli.CliResult;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.MessageDigest;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -22,9 +25,13 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.core.exception.SdkClientException;
 import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.services.s3.model.ChecksumAlgorithm;
+import software.amazon.awssdk.services.s3.model.ChecksumMode;
 import software.amazon.awssdk.services.s3.model.CompletedPart;
 import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
+import software.amazon.awssdk.services.s3.model.PutObjectRequest;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
 /// Tests that a node whose database is lost or older than its origins fences the catalog and can
@@ -149,6 +156,49 @@ class CatalogRecoveryIT {
         .path("origins")
         .forEach(id -> origins.add(data.resolve("origins").resolve(id.asText())));
     return origins;
+  }
+
+  /// A crash just before the commit leaves what a database leaves that has lost the commit.
+  @Test
+  void importsWriteWithItsTrailingChecksumIfTheDatabaseMayHaveLostItsCommit() throws Exception {
+    var bodies = List.of(NodeS3Client.randomBytes(1, 900_000), NodeS3Client.randomBytes(2, 1000));
+    try (var node = RunningNode.start(data, "--origins", "3")) {
+      try (var store = new NodeS3Client(node.s3Url())) {
+        store.createBucket("photos");
+      }
+      node.killJvm();
+      for (var body : bodies) {
+        node.restartWithCrashPoint(CrashPoint.WRITE_DURABLE.externalName() + ":1:serving");
+        try (var store = new NodeS3Client(node.s3Url())) {
+          var put =
+              PutObjectRequest.builder()
+                  .bucket("photos")
+                  .key("size-" + body.length)
+                  .checksumAlgorithm(ChecksumAlgorithm.SHA256)
+                  .build();
+          assertThatThrownBy(() -> store.client().putObject(put, RequestBody.fromBytes(body)))
+              .isInstanceOf(SdkClientException.class);
+        }
+        assertThat(node.awaitExit(HEAL_TIMEOUT)).isTrue();
+        node.killPostgres();
+      }
+      node.restart();
+
+      try (var store = new NodeS3Client(node.s3Url())) {
+        for (var body : bodies) {
+          var key = "size-" + body.length;
+          assertThat(store.get("photos", key)).isEqualTo(body);
+          var head =
+              store
+                  .client()
+                  .headObject(b -> b.bucket("photos").key(key).checksumMode(ChecksumMode.ENABLED));
+          assertThat(Base64.getDecoder().decode(head.checksumSHA256()))
+              .isEqualTo(MessageDigest.getInstance("SHA-256").digest(body));
+        }
+      }
+      assertThat(node.rest().deepScanIssues()).isEmpty();
+      assertThat(new NodeDatabase(data).query("SELECT session_id FROM doubted_session")).isEmpty();
+    }
   }
 
   @Test

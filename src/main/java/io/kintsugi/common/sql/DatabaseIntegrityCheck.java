@@ -23,9 +23,6 @@ public final class DatabaseIntegrityCheck {
   public enum Depth {
     /// Like [#PAGES], for only the tables that tell whether a bucket or a key exists.
     KEYS,
-    /// Like [#KEYS], but only if a brief search finds a page of zeros among those of keys that have
-    /// changed since the last vacuum. Index-only scans read no other pages of the table.
-    CHANGED_KEYS,
     /// Like [#PAGES], for the smallest tables, up to [DatabaseIntegrityCheck#STARTUP_BYTES] in all.
     STARTUP,
     /// Like [#PAGES], but slowly for the first 20 seconds, in which a node that has just started
@@ -105,8 +102,6 @@ public final class DatabaseIntegrityCheck {
       var query =
           switch (depth) {
             case KEYS -> KEY_TABLES;
-            case CHANGED_KEYS ->
-                KEY_TABLES + " AND (SELECT pg_temp.has_unvacuumed_zero_page('object'))";
             case STARTUP -> STARTUP_TABLES;
             case AFTER_START, PAGES, COMPLETE -> TABLES + SMALLEST_FIRST;
           };

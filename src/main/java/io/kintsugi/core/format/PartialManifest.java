@@ -119,6 +119,11 @@ public record PartialManifest(
         writeId, bucket, key, version, upload, segment, created, attributes, newGeometry);
   }
 
+  public PartialManifest withAttributes(Attributes newAttributes) {
+    return new PartialManifest(
+        writeId, bucket, key, version, upload, segment, created, newAttributes, geometry);
+  }
+
   public StripeLayout layout() {
     return new StripeLayout(geometry, segment.sizeBytes());
   }

@@ -27,7 +27,8 @@ import java.util.List;
 
 /// Stores groups and access policies, and resolves the rights that they give to a user.
 record IdentityRepository(FeatureDatabase db, SiteReachResolver reach) {
-  /// One statement, so that it sees either all of a change or nothing.
+  /// One statement, so that it sees either all of a change or nothing. The last columns report
+  /// damage if a row that was not found is lost.
   private static final String SELECT_RIGHTS =
       """
       WITH account AS (SELECT * FROM app_user LEFT JOIN identity_user USING (name) WHERE name = $1),
@@ -56,7 +57,16 @@ record IdentityRepository(FeatureDatabase db, SiteReachResolver reach) {
                     ORDER BY a.name) AS documents,
              ARRAY(SELECT name FROM suspended ORDER BY name) AS suspended_names,
              ARRAY(SELECT document FROM suspended s LEFT JOIN identity_policy USING (name)
-                    ORDER BY s.name) AS suspended_documents
+                    ORDER BY s.name) AS suspended_documents,
+             CASE WHEN NOT EXISTS (SELECT FROM account WHERE disabled IS NOT NULL)
+                  THEN require_identity_row('identity_user', $1) END,
+             CASE WHEN NOT EXISTS (SELECT FROM account) THEN require_identity_row('app_user', $1) END,
+             (SELECT bool_and(require_identity_row('identity_group', name)) FROM (
+                SELECT unnest(ARRAY(SELECT name FROM named) || $2) COLLATE "C" AS name
+                EXCEPT SELECT name FROM joined) absent),
+             (SELECT bool_and(require_identity_row('identity_policy', name))
+                FROM (TABLE attached UNION ALL TABLE suspended) p
+               WHERE (SELECT document IS NOT NULL FROM identity_policy WHERE name = p.name) IS NULL)
       """
           .formatted(UserRepository.SPELLING);
 

@@ -29,6 +29,7 @@ import io.kintsugi.metadata.catalog.db.CatalogRollbackDetector;
 import io.kintsugi.metadata.catalog.db.CatalogRollbackDetector.CommittedVersion;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.DatabaseStatusCache;
+import io.kintsugi.metadata.catalog.db.LostRowCheck;
 import io.kintsugi.metadata.catalog.db.SynchronousReplication;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.metadata.catalog.gc.CatalogGcHandlers;
@@ -37,6 +38,7 @@ import io.kintsugi.metadata.catalog.notification.CatalogNotificationHandlers;
 import io.kintsugi.metadata.catalog.notification.EventCollector;
 import io.kintsugi.metadata.catalog.object.CatalogObjectHandlers;
 import io.kintsugi.metadata.catalog.object.KeyRepository;
+import io.kintsugi.metadata.catalog.object.LostCommitRepository;
 import io.kintsugi.metadata.catalog.object.RetentionCap;
 import io.kintsugi.metadata.catalog.origin.CatalogOriginHandlers;
 import io.kintsugi.metadata.catalog.origin.OriginRepository;
@@ -261,6 +263,7 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
             env,
             fence,
             integrity,
+            new LostRowCheck(lookupDb),
             changeLog,
             new DatabaseSpaceGuard(env),
             new MetadataRateLimiter(lookupDb, env));
@@ -284,6 +287,7 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
     SiteBacklogRepository.register(dispatcher, db);
     SiteRepository.register(dispatcher, db);
     KeyRepository.register(dispatcher, db);
+    LostCommitRepository.register(dispatcher, db, cap);
     CatalogHealHandlers.register(dispatcher, databases, counters);
     CatalogScanHandlers.register(dispatcher, databases);
     CatalogGcHandlers.register(

@@ -43,6 +43,7 @@ import io.kintsugi.metadata.journal.recovery.JournalDivergenceDetector;
 import io.kintsugi.metadata.journal.recovery.JournalInventory;
 import io.kintsugi.metadata.journal.recovery.JournalInventoryLoader;
 import io.kintsugi.metadata.journal.recovery.JournalInventoryLoader.ReadMode;
+import io.kintsugi.metadata.journal.recovery.LostCommitSearch;
 import io.kintsugi.metadata.journal.write.ConcurrentWriterDetector;
 import io.kintsugi.metadata.journal.write.JournalAppender;
 import io.kintsugi.metadata.journal.write.JournalMaintenance;
@@ -99,6 +100,7 @@ final class JournalCoordinator {
   private final JournalReplicator replicator;
   private final JournalMaintenance maintenance;
   private final ConcurrentWriterDetector writerDetector;
+  private final LostCommitSearch lostCommits;
   private final PeriodicJob maintenanceJob;
   private final PeriodicJob writerCheckJob;
   private final LocalWitness localWitness;
@@ -147,6 +149,7 @@ final class JournalCoordinator {
             maintenanceInterval,
             this::compareWhole);
     writerDetector = new ConcurrentWriterDetector(env, replicator.instanceId());
+    lostCommits = new LostCommitSearch(env, keys);
     maintenanceJob = new PeriodicJob(env, TaskKind.JOURNAL_MAINTENANCE, this::maintain);
     writerCheckJob =
         new PeriodicJob(env, TaskKind.JOURNAL_WRITER_CHECK, this::checkConcurrentWriters);
@@ -317,7 +320,10 @@ final class JournalCoordinator {
           caughtUp.onFailure(cause ->
               LOG.warn("Journal catch-up failed error={}", KintsugiException.from(cause).text()));
           return env.waitAtMost(
-              CATCH_UP_TIMEOUT, caughtUp.compose(_ -> maintenance.publishMembership()));
+              CATCH_UP_TIMEOUT,
+              caughtUp
+                  .compose(_ -> maintenance.publishMembership())
+                  .eventually(lostCommits::runIfDue));
         })
         .onSuccess(_ ->
             LOG.debug(
@@ -405,9 +411,11 @@ final class JournalCoordinator {
       return PeriodicJob.defer(fenceMessage());
     }
     originsChanged = false;
+    lostCommits.runIfDue();
     return recheckLateOrigins()
         .compose(_ -> recheckForeignOrigins())
-        .compose(_ -> state.isConsistent() ? maintenance.run() : PeriodicJob.defer(fenceMessage()));
+        .compose(_ -> state.isConsistent() ? maintenance.run() : PeriodicJob.defer(fenceMessage()))
+        .compose(_ -> PeriodicJob.outcome(lostCommits.problem()));
   }
 
   /// An origin that was down at startup may reveal that the catalog is outdated.

@@ -156,9 +156,11 @@ final class CopyObjectHandler {
     var info = request.targetInfo(entry.info());
     var sourceKey = openKey(entry, request.sourceCustomerKey());
     var encryption = targetEncryption(request, sourceKey);
+    var algorithm = request.options().algorithmToCompute(entry.info());
+    var inFooters = info.withHeaders(StoredHeaders.withPendingChecksum(info.headers(), algorithm));
     var job =
         jobFactory.forObject(
-            request.bucket(), request.key(), entry.info().sizeBytes(), info, encryption);
+            request.bucket(), request.key(), entry.info().sizeBytes(), inFooters, encryption);
     var existing = sourceKey == null ? null : new EncryptionRequest(request.sourceCustomerKey());
     if (!isSameKey(request)
         || !Objects.equals(existing, encryption)

@@ -268,6 +268,18 @@ class AccessVerticleIT {
     }
   }
 
+  /// Without its row, a user would be enabled and free of the Deny in its policies.
+  @Test
+  void lostAttachmentsOfUserFailItsRequests() throws SQLException {
+    createUser("app");
+    var key = issue(S3_KEY, "app", null).credential().id();
+    query(
+        database,
+        "INSERT INTO public.journaled_row VALUES ('access.identity_user', '{\"name\": \"app\"}', '{}')");
+
+    assertFails(FailureCode.UNAVAILABLE, () -> findKey(key));
+  }
+
   @Test
   void chosenAccessKeyIsValidatedAndNeverReplacesAnother() {
     Function<ChosenKey, IssuedCredential> create =

@@ -21,7 +21,6 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.common.sql.DatabaseIntegrityCheck;
-import io.kintsugi.common.sql.DatabaseIntegrityCheck.Depth;
 import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
@@ -64,7 +63,6 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// A page of zeros hides rows without an error. The catalog must not act on their absence.
@@ -73,14 +71,6 @@ class CatalogDamageIT {
   private static final ListVersions VERSIONS = new ListVersions("files", "", null, null, null, 10);
   private static final DeleteObjects DELETE =
       new DeleteObjects("files", List.of(new DeleteKey("key", null, WritePrecondition.NONE)));
-
-  /// Fills 4,200 pages.
-  private static final String ADD_MANY_KEYS =
-      """
-      ALTER TABLE object SET (fillfactor = 10, autovacuum_enabled = off);
-      INSERT INTO object SELECT bucket_id, n::text, version_id, 0, repeat('e', 800), now()
-        FROM object, generate_series(1, 4200) n
-      """;
 
   private String shardPath = "";
   private String versionId = "";
@@ -110,10 +100,32 @@ class CatalogDamageIT {
     }
   }
 
+  /// Every page has been checked, and each request finds the index entry that the first has killed.
   @Test
-  void lookupOfLostKeyFencesTheCatalog() throws Exception {
+  void zeroedPageOfKeysFailsEveryRequestForThem() throws Exception {
     try (var catalog = startWithZeroed("object")) {
+      var create =
+          catalog.commitRequest(
+              catalog.openSession(), "files", "key", new WritePrecondition(null, "*"));
+      for (var delimiter : List.of("", "/")) {
+        var list = new ListObjects("files", "", delimiter, null, 10);
+        assertDamaged(catalog.expectFailure(LIST_OBJECTS, list));
+        unfence(catalog);
+      }
+      assertDamaged(catalog.expectFailure(LIST_VERSIONS, VERSIONS));
+      unfence(catalog);
+      assertDamaged(catalog.expectFailure(HEAD_OBJECT, new HeadObject("files", "key", null)));
+      unfence(catalog);
+      assertDamaged(catalog.expectFailure(COMMIT_OBJECT, create));
+      unfence(catalog);
       awaitFence(catalog);
+    }
+  }
+
+  @Test
+  void zeroedIndexPageFailsTheLookup() throws Exception {
+    try (var catalog = startWithZeroed("object_pkey", 1)) {
+      assertDamaged(catalog.expectFailure(FIND_OBJECT, FIND));
     }
   }
 
@@ -169,63 +181,6 @@ class CatalogDamageIT {
           new ShareVersions(
               "files", List.of(new SharedVersion("key", versionId, null, copy)), false);
       assertDamaged(catalog.expectFailure(CatalogRetainedContract.SHARE_VERSIONS, share));
-    }
-  }
-
-  @Test
-  void uncheckedPageThatWasNotVacuumedShortensNoListing() throws Exception {
-    try (var first = startWithZeroed("object");
-        var blocker = first.connect();
-        var catalog = startUnchecked(first, blocker)) {
-      assertDamaged(
-          catalog.expectFailure(LIST_OBJECTS, new ListObjects("files", "", null, null, 10)));
-      unfence(catalog);
-      assertDamaged(catalog.expectFailure(LIST_VERSIONS, VERSIONS));
-      unfence(catalog);
-      assertDamaged(catalog.expectFailure(FIND_OBJECT, FIND));
-    }
-  }
-
-  @ParameterizedTest
-  @CsvSource({"1, 1", "3, 1", "100, 8"})
-  void zeroedPagesOfTheNewestOfManyKeysAreFoundBeforeAnyListing(int fromEnd, int pages)
-      throws Exception {
-    try (var catalog = startWithZeroed("object", -fromEnd, pages, ADD_MANY_KEYS)) {
-      assertThat(DatabaseIntegrityCheck.findDamage(catalog.address, Depth.CHANGED_KEYS, false))
-          .isNotNull();
-    }
-  }
-
-  /// @param followedByRows whether a used page follows, so that only the free space map tells
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void unusedPagesAtTheEndOfManyKeysMakeNoListingWaitForTheirCheck(boolean followedByRows)
-      throws Exception {
-    try (var catalog = startIntact(new JsonObject());
-        var blocker = catalog.connect();
-        var statement = blocker.createStatement()) {
-      statement.execute(ADD_MANY_KEYS);
-      statement.execute("VACUUM object");
-      var path =
-          statement.executeQuery(
-              "SELECT current_setting('data_directory') || '/' || pg_relation_filepath('object')");
-      path.next();
-      try (var table = new RandomAccessFile(path.getString(1), "rw")) {
-        table.setLength(table.length() + (followedByRows ? 20 : 512) * 8192L);
-      }
-      if (followedByRows) {
-        statement.execute(
-            "INSERT INTO object SELECT bucket_id, 'new', version_id, 0, etag, now() FROM object"
-                + " WHERE key = '1'");
-        statement.execute("VACUUM object");
-      }
-      catalog.adminSql(
-          "ALTER DATABASE %s SET lock_timeout = '1s'".formatted(catalog.address.database()));
-      blocker.setAutoCommit(false);
-      statement.execute("LOCK bucket");
-
-      assertThat(DatabaseIntegrityCheck.findDamage(catalog.address, Depth.CHANGED_KEYS, false))
-          .isNull();
     }
   }
 
@@ -334,7 +289,7 @@ class CatalogDamageIT {
         catalog.sql("CREATE TABLE saved AS TABLE %1$s; TRUNCATE %1$s".formatted(table));
         assertSnapshotRefused(catalog);
         catalog.sql(
-            "INSERT INTO %s OVERRIDING SYSTEM VALUE TABLE saved; DROP TABLE saved"
+            "BEGIN; SET LOCAL session_replication_role = replica; INSERT INTO %s OVERRIDING SYSTEM VALUE TABLE saved; DROP TABLE saved; COMMIT"
                 .formatted(table));
         unfence(catalog);
       }
@@ -497,12 +452,11 @@ class CatalogDamageIT {
 
   /// Returns a catalog that had one object before the table was zeroed.
   private CatalogFixture startWithZeroed(String table, String... preparations) throws Exception {
-    return startWithZeroed(table, 0, 1, preparations);
+    return startWithZeroed(table, 0, preparations);
   }
 
-  /// @param firstPage negative to count from the end
-  private CatalogFixture startWithZeroed(
-      String table, int firstPage, int pages, String... preparations) throws Exception {
+  private CatalogFixture startWithZeroed(String table, int page, String... preparations)
+      throws Exception {
     var original = startIntact(new JsonObject());
     var copy = original.address.database() + "_damaged";
     try (original;
@@ -517,8 +471,8 @@ class CatalogDamageIT {
               "SELECT current_setting('data_directory'), pg_relation_filepath('" + table + "')");
       file.next();
       try (var heap = new RandomAccessFile(file.getString(1) + "/" + file.getString(2), "rw")) {
-        heap.seek(firstPage * 8192L + (firstPage < 0 ? heap.length() : 0));
-        heap.write(new byte[pages * 8192]);
+        heap.seek(page * 8192L);
+        heap.write(new byte[8192]);
       }
     }
     // The server has no page of the copy in its cache.

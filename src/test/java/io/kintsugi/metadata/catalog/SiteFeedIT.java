@@ -242,6 +242,7 @@ class SiteFeedIT {
     var last = histories("long", full.histories().getLast().key());
     assertThat(last.histories()).hasSize(1);
     assertThat(last.more()).isFalse();
-    assertThat(catalog.rowsRead("version", () -> histories("long", ""))).isLessThan(4_000);
+    // The check for lost rows reads the versions of the page a second time.
+    assertThat(catalog.rowsRead("version", () -> histories("long", ""))).isLessThan(8_000);
   }
 }

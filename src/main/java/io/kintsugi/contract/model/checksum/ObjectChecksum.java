@@ -7,6 +7,17 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param value Base64, followed by `-<parts>` if it is composite
 public record ObjectChecksum(ChecksumAlgorithm algorithm, String value) {
+  /// Returns a placeholder of the same length as a checksum that is known only at the end of the
+  /// body. The length of a shard footer is fixed before the first byte is written.
+  public static ObjectChecksum pending(ChecksumAlgorithm algorithm) {
+    return new ObjectChecksum(algorithm, "?".repeat(Math.ceilDiv(algorithm.widthBytes(), 3) * 4));
+  }
+
+  /// Returns whether a header is that of a [#pending] checksum.
+  public static boolean isPending(String header, String value) {
+    return value.startsWith("?") && ChecksumAlgorithm.fromHeader(header) != null;
+  }
+
   public ChecksumType type() {
     return value.contains("-") ? ChecksumType.COMPOSITE : ChecksumType.FULL_OBJECT;
   }

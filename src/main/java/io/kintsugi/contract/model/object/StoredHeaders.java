@@ -1,5 +1,6 @@
 package io.kintsugi.contract.model.object;
 
+import io.kintsugi.contract.model.checksum.ChecksumAlgorithm;
 import io.kintsugi.contract.model.checksum.ObjectChecksum;
 import java.util.HashMap;
 import java.util.Map;
@@ -27,5 +28,11 @@ public final class StoredHeaders {
       result.putAll(checksum.toHeaders());
     }
     return result;
+  }
+
+  /// Reserves room in the shard footers for a checksum that is computed while the body is written.
+  public static Map<String, String> withPendingChecksum(
+      Map<String, String> headers, @Nullable ChecksumAlgorithm algorithm) {
+    return algorithm == null ? headers : withChecksum(headers, ObjectChecksum.pending(algorithm));
   }
 }

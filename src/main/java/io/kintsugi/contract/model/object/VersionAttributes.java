@@ -1,5 +1,6 @@
 package io.kintsugi.contract.model.object;
 
+import io.kintsugi.contract.model.checksum.ObjectChecksum;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -71,7 +72,8 @@ public final class VersionAttributes {
     return merged;
   }
 
-  /// Reverses [#toFooterHeaders] for metadata whose headers were taken from a footer.
+  /// Reverses [#toFooterHeaders] for metadata whose headers were taken from a footer. Only the last
+  /// segment has a checksum that came at the end of the body.
   public static ObjectInfo fromFooterHeaders(ObjectInfo info) {
     var headers = new HashMap<String, String>();
     var attributes = new HashMap<String, String>();
@@ -79,7 +81,7 @@ public final class VersionAttributes {
         .forEach((name, value) -> {
           if (name.startsWith(FOOTER_PREFIX)) {
             attributes.put(name.substring(FOOTER_PREFIX.length()), value);
-          } else {
+          } else if (!ObjectChecksum.isPending(name, value)) {
             headers.put(name, value);
           }
         });

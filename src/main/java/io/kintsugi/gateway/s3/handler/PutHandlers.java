@@ -20,6 +20,7 @@ import io.kintsugi.gateway.s3.protocol.ObjectHeaders;
 import io.kintsugi.gateway.s3.protocol.ReadPreconditions;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.S3Operation;
+import io.kintsugi.gateway.s3.protocol.S3RequestHead;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.util.HashMap;
@@ -67,9 +68,7 @@ public final class PutHandlers {
     var attributes = NewVersionAttributes.of(context);
     var encryption = RequestEncryption.forNewObject(context);
     var info = ObjectHeaders.parseInfo(head, size, env.clock().instant());
-    // A checksum from a header also reaches the shard footers. It is verified before the commit.
-    var headers =
-        StoredHeaders.withChecksum(info.headers(), ChecksumHeaders.parseBodyChecksum(head));
+    var headers = StoredHeaders.withChecksum(info.headers(), checksumForFooters(head));
     return store(
             context,
             size,
@@ -98,6 +97,21 @@ public final class PutHandlers {
                       return stored.info().etag();
                     }))
         .mapEmpty();
+  }
+
+  /// Returns the checksum from a header, which is verified before the commit, or a placeholder for
+  /// one that is known only at the end of the body.
+  private static @Nullable ObjectChecksum checksumForFooters(S3RequestHead head) {
+    var inHeader = ChecksumHeaders.parseBodyChecksum(head);
+    if (inHeader != null) {
+      return inHeader;
+    }
+    var trailer = head.header("x-amz-trailer");
+    var algorithm =
+        trailer == null
+            ? ChecksumHeaders.parseAlgorithm(head)
+            : ChecksumAlgorithm.fromHeader(trailer.strip());
+    return algorithm == null ? null : ObjectChecksum.pending(algorithm);
   }
 
   /// Reports the id of a new version. S3 omits it while versioning is suspended.

@@ -47,7 +47,7 @@ public final class BucketDocumentRepository {
       CatalogAttributeContract.DOCUMENT_TTL.plusMillis(500).toMillis() / 1000.0;
 
   /// Returns no row for an unknown name. A bucket's expiry policy sorts after the global one.
-  /// PostgreSQL knows the length of a text without reading it.
+  /// PostgreSQL knows the length of a text without reading it. Fails if a document is lost.
   private static final String FIND =
       """
       SELECT n.name, found.*,
@@ -68,6 +68,7 @@ public final class BucketDocumentRepository {
            WHERE owner.regular AND p.rules_digest IS NOT NULL
              AND p.name IN ('retention', 'retention/' || n.name)
            ORDER BY p.name DESC LIMIT 1)) found
+       WHERE require_bucket(n.name)
       """;
 
   private static final String INSERT =

@@ -47,7 +47,16 @@ public final class CatalogBucketHandlers {
 
   private static void registerBuckets(CatalogDispatcher dispatcher, BucketRepository buckets) {
     dispatcher.handle(CatalogContract.GET_BUCKET, CHECK_FENCE, buckets::get);
-    dispatcher.handle(CatalogContract.LIST_BUCKETS, CHECK_FENCE, buckets::list);
+    dispatcher.handle(
+        CatalogContract.LIST_BUCKETS,
+        CHECK_FENCE,
+        request ->
+            buckets
+                .list(request)
+                .compose(list -> {
+                  var names = list.buckets().stream().map(Bucket::name).toList();
+                  return dispatcher.lostRows().requireAllBuckets(request, names).map(list);
+                }));
     var rate = dispatcher.metadataRate();
     var create = rate.byUser(CreateBucket::owner, request -> buckets.create(request, false));
     // A change of the quota is how an administrator ends the throttling. Nor may a tenant keep

@@ -4,6 +4,7 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import java.util.Collection;
+import org.jspecify.annotations.Nullable;
 
 /// Creates the failures that catalog requests end with, and checks common request limits.
 @Pure
@@ -23,6 +24,19 @@ public final class CatalogErrors {
   }
 
   public static KintsugiException bucketNotFound(String name) {
-    return KintsugiException.notFound("Bucket " + name + " does not exist", FailureReason.BUCKET);
+    return KintsugiException.notFound("Bucket " + name + " does not exist", FailureReason.BUCKET)
+        .withCause(new AbsentBucket(name));
+  }
+
+  /// Returns the name of the bucket if the failure is from [#bucketNotFound], and otherwise null.
+  static @Nullable String absentBucket(Throwable failure) {
+    return failure.getCause() instanceof AbsentBucket absent ? absent.getMessage() : null;
+  }
+
+  /// Carries the name to the dispatcher, without adding it to the details that callers get.
+  private static final class AbsentBucket extends RuntimeException {
+    AbsentBucket(String name) {
+      super(name, null, false, false);
+    }
   }
 }

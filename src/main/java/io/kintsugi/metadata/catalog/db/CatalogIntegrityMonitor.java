@@ -16,8 +16,6 @@ import io.vertx.core.Context;
 import io.vertx.core.Future;
 import java.sql.SQLException;
 import java.time.Duration;
-import java.util.List;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -49,21 +47,6 @@ public final class CatalogIntegrityMonitor {
   /// The pause after a costly comparison of the tables, as a multiple of its duration.
   private static final int COMPARISON_PAUSE_FACTOR = 10;
 
-  /// The listing index answers for vacuumed pages without reading them, so it still has a key whose
-  /// row is lost. The lost version `$3` is still counted, and still has its first segment.
-  private static final String FIND_LOST_KEY =
-      """
-      SELECT FROM bucket b, unnest($2::text[]) AS u(key), LATERAL (
-        SELECT FROM object WHERE bucket_id = b.bucket_id AND key = u.key AND NOT marker
-           AND NOT EXISTS (SELECT FROM version WHERE key = u.key AND version_id = (
-             SELECT version_id FROM object WHERE bucket_id = b.bucket_id AND key = u.key))
-        OFFSET 0) lost
-       WHERE b.name = $1
-      UNION ALL SELECT FROM counted_owner c JOIN segment s ON write_id = $3 AND s.owner_id = $3 AND live
-       WHERE c.owner_id = $3 AND c.bucket_id IS NOT NULL
-         AND (SELECT key FROM version WHERE version_id = $3) IS NULL
-      """;
-
   private final Context context;
   private final RuntimeEnvironment env;
   private final @Nullable PgConnectionConfig embedded;
@@ -75,7 +58,6 @@ public final class CatalogIntegrityMonitor {
   private long nextKeyCheckNanos;
   private boolean checkingKeys;
   private boolean hasUncheckedPages;
-  private @Nullable Future<Void> changedKeysCheck;
   private Duration comparisonDuration = Duration.ZERO;
   private long nextComparisonNanos;
   private long comparedHorizon;
@@ -109,6 +91,7 @@ public final class CatalogIntegrityMonitor {
             .whenIdle(() -> hasUncheckedPages ? MIN_PAUSE : IDLE_PAUSE)
             .stalledAfter(COMPLETE_INTERVAL)
             .start();
+    env.awaitNodeStart().onSuccess(_ -> checks.submit(this::compareSettings));
     if (hasUncheckedPages) {
       env.awaitNodeStart().onSuccess(_ -> env.after(FIRST_CHECK_DELAY, job::runNow));
     }
@@ -125,7 +108,8 @@ public final class CatalogIntegrityMonitor {
     return checks.submit(() ->
         complete
             ? check(Depth.COMPLETE, true).compose(_ -> compareTables())
-            : check(hasUncheckedPages ? Depth.AFTER_START : Depth.PAGES, !hasUncheckedPages));
+            : check(hasUncheckedPages ? Depth.AFTER_START : Depth.PAGES, !hasUncheckedPages)
+                .compose(_ -> compareSettings()));
   }
 
   /// Describes the check that follows a start, or returns null once it has passed.
@@ -135,50 +119,13 @@ public final class CatalogIntegrityMonitor {
         : null;
   }
 
-  /// Passes on the failure of a lookup, unless an unchecked page has lost the key or version.
-  public <T> Future<T> onLookupFailed(
-      Database db, String bucket, String key, @Nullable String versionId, Throwable cause) {
-    if (!KintsugiException.from(cause).is(FailureCode.NOT_FOUND)) {
-      return Future.failedFuture(cause);
-    }
-    if (!hasUncheckedPages) {
+  /// Passes on the failure of a lookup. If it has found nothing, the key may be lost together with
+  /// its second copy, which only the pages can show.
+  public <T> Future<T> onLookupFailed(Throwable cause) {
+    if (!hasUncheckedPages && KintsugiException.from(cause).is(FailureCode.NOT_FOUND)) {
       checkKeys();
     }
-    var id = versionId == null ? null : SqlIds.uuidOrNull(versionId);
-    return awaitCompleteKeys()
-        .compose(_ -> requireNoLostRow(db, bucket, List.of(key), id))
-        .compose(_ -> Future.failedFuture(cause));
-  }
-
-  /// Fails if an unchecked page is found to hide keys from listings. The first call after a start
-  /// searches the pages that have changed since the last vacuum, for a second at most.
-  public Future<Void> awaitCompleteKeys() {
-    if (!hasUncheckedPages) {
-      return Future.succeededFuture();
-    }
-    if (changedKeysCheck == null || changedKeysCheck.failed()) {
-      changedKeysCheck = check(Depth.CHANGED_KEYS, false);
-    }
-    return changedKeysCheck;
-  }
-
-  /// Fences the catalog if an unchecked page has lost one of the keys. A write that took it for
-  /// absent would not journal the end of its version, which a rebuild would then bring back.
-  public Future<Void> requireNoLostKey(Database db, String bucket, List<String> keys) {
-    return requireNoLostRow(db, bucket, keys, null);
-  }
-
-  private Future<Void> requireNoLostRow(
-      Database db, String bucket, List<String> keys, @Nullable UUID versionId) {
-    if (!hasUncheckedPages || !SqlIds.isStorable(bucket)) {
-      return Future.succeededFuture();
-    }
-    var storable = keys.stream().filter(SqlIds::isStorable).toArray(String[]::new);
-    return db.query(FIND_LOST_KEY, bucket, storable, versionId)
-        .compose(lost ->
-            lost.size() > 0
-                ? db.reportDamage("the catalog has lost rows of objects")
-                : Future.succeededFuture());
+    return Future.failedFuture(cause);
   }
 
   /// Starts a check of the keys if a lookup has found nothing, unless there was one recently.
@@ -241,13 +188,21 @@ public final class CatalogIntegrityMonitor {
     nextComparisonNanos = env.nanos() + comparisonDuration.toNanos() * COMPARISON_PAUSE_FACTOR;
   }
 
+  /// Compares the journaled tables and the bucket documents with their copies.
+  private Future<Void> compareSettings() {
+    return compared == null
+        ? Future.succeededFuture()
+        : compared.query("SELECT require_journaled_tables()").mapEmpty();
+  }
+
   private Future<Void> compareTables() {
     var db = compared;
     if (db == null) {
       return Future.succeededFuture();
     }
     long startNanos = env.nanos();
-    return MissingRowQuery.run(db)
+    return compareSettings()
+        .compose(_ -> MissingRowQuery.run(db))
         .compose(result -> {
           if (result.missingRows() > 0) {
             return db.reportDamage("the catalog has lost rows of buckets, objects or shards");
@@ -289,7 +244,7 @@ public final class CatalogIntegrityMonitor {
         });
     return Future.fromCompletionStage(result, context)
         .onSuccess(_ -> {
-          if (depth != Depth.KEYS && depth != Depth.CHANGED_KEYS) {
+          if (depth != Depth.KEYS) {
             lastPassedNanos = env.nanos();
             hasUncheckedPages = false;
           }

@@ -4,7 +4,8 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 
 /// Finds lost rows by comparing the tables that describe an object: usage counters with buckets and
-/// versions, versions with keys and segments, and segments with shard locations.
+/// versions, versions with keys and segments, segments with shard locations, and tables with the
+/// second copies of their keys.
 ///
 /// Unlike the index entries of lost rows, which VACUUM removes in time, this evidence lasts as long
 /// as the object does.
@@ -44,6 +45,13 @@ public final class MissingRowQuery {
           SELECT write_id, k FROM segment WHERE live
           UNION ALL SELECT write_id, -1 FROM location
         ) locations(id, n) GROUP BY id HAVING sum(n) > 0
+        UNION ALL SELECT WHERE (SELECT count(*) FROM expected_version)
+                             > (SELECT count(*) FROM version WHERE noncurrent)
+        UNION ALL SELECT WHERE (SELECT count(*) FROM expected_upload)
+                             > (SELECT count(*) FROM upload WHERE state <> 'aborted')
+        UNION ALL SELECT WHERE (SELECT count(*) FROM expected_file) > (SELECT count(*) FROM tree_file)
+        UNION ALL SELECT WHERE (SELECT count(*) FROM expected_part) > (SELECT count(*) FROM part)
+        UNION ALL SELECT WHERE (SELECT count(*) FROM expected_bucket) > (SELECT count(name) FROM bucket)
       ) missing
       """;
 

@@ -16,6 +16,7 @@ import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.metadata.catalog.changelog.CatalogFence;
 import io.kintsugi.metadata.catalog.changelog.ChangeLogRepository;
 import io.kintsugi.metadata.catalog.db.CatalogIntegrityMonitor;
+import io.kintsugi.metadata.catalog.db.LostRowCheck;
 import io.kintsugi.metadata.catalog.quota.MetadataRateLimiter;
 import io.vertx.core.Future;
 import java.util.Set;
@@ -27,6 +28,7 @@ public record CatalogDispatcher(
     RuntimeEnvironment env,
     CatalogFence fence,
     CatalogIntegrityMonitor integrity,
+    LostRowCheck lostRows,
     ChangeLogRepository changeLog,
     DatabaseSpaceGuard space,
     MetadataRateLimiter metadataRate) {
@@ -66,8 +68,9 @@ public record CatalogDispatcher(
               if (needsCheckedPages && pendingCheck != null) {
                 throw KintsugiException.unavailable(pendingCheck, FailureReason.CATALOG);
               }
-              var response =
+              var handled =
                   needsRoom ? space.ifRoom(() -> handler.apply(request)) : handler.apply(request);
+              var response = handled.recover(lostRows::onFailure);
               if (mode != FenceMode.IGNORE_FENCE && mode != FenceMode.CHECK_FENCE) {
                 // A request that fails may still have committed.
                 response.onComplete(_ -> changeLog.announceEvents());

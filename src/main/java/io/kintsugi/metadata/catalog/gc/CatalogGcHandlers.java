@@ -12,9 +12,12 @@ import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.db.CatalogIntegrityMonitor;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
+import io.kintsugi.metadata.catalog.object.LostCommitRepository;
 import io.kintsugi.metadata.catalog.object.RetainedVersionPurger;
 import io.vertx.core.Future;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /// Registers the methods for garbage collection, orphans and safe mode.
 public final class CatalogGcHandlers {
@@ -29,6 +32,12 @@ public final class CatalogGcHandlers {
       LongSupplier orphanGraceMillis,
       boolean journalEnabled) {
     var garbage = new GarbageShardRepository(databases.general(), graceMillis, orphanGraceMillis);
+    // Only the journal searches for lost commits.
+    Function<@Nullable String, Future<?>> searched =
+        originId ->
+            journalEnabled
+                ? LostCommitRepository.requireSearched(databases.general(), originId)
+                : Future.succeededFuture();
     var purger = new RetainedVersionPurger(databases.general(), dispatcher.env());
     dispatcher.handle(CatalogRetainedContract.PURGE_RETAINED, JOURNAL_SYNC, purger::purge);
     dispatcher.handle(
@@ -36,7 +45,10 @@ public final class CatalogGcHandlers {
         CHECK_FENCE,
         // A failed purge is logged, and must not hold up other garbage.
         request ->
-            purger.purgeDue().otherwise(false).compose(more -> garbage.retire(request, more)));
+            searched
+                .apply(null)
+                .compose(_ -> purger.purgeDue().otherwise(false))
+                .compose(more -> garbage.retire(request, more)));
     // Downloads continue while the catalog is fenced.
     dispatcher.handle(
         CatalogGcContract.HOLD_DATA,
@@ -54,8 +66,9 @@ public final class CatalogGcHandlers {
         CatalogGcContract.CLASSIFY_ORPHANS,
         JOURNAL_SYNC,
         request ->
-            orphans
-                .classify(request)
+            searched
+                .apply(request.originId())
+                .compose(_ -> orphans.classify(request))
                 .compose(page ->
                     page.quarantine().isEmpty() && page.remove().isEmpty()
                         ? Future.succeededFuture(page)
@@ -68,7 +81,10 @@ public final class CatalogGcHandlers {
                             .compose(horizon -> orphans.limitRemovals(request, page, horizon))));
     dispatcher.handle(CatalogGcContract.RECORD_ORPHAN_RESULTS, CHECK_FENCE, orphans::recordResults);
     var compaction = new PackCompactionRepository(databases.general(), graceMillis);
-    dispatcher.handle(CatalogGcContract.FIND_SPARSE_PACKS, CHECK_FENCE, compaction::findSparse);
+    dispatcher.handle(
+        CatalogGcContract.FIND_SPARSE_PACKS,
+        CHECK_FENCE,
+        request -> searched.apply(request.originId()).compose(_ -> compaction.findSparse(request)));
     dispatcher.handle(CatalogGcContract.MOVE_RECORDS, JOURNAL_ASYNC, compaction::move);
     var safeMode = new SafeModeRepository(databases.general(), graceMillis, orphanGraceMillis);
     dispatcher.handle(

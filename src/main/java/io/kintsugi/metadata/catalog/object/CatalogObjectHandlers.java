@@ -14,7 +14,6 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
 import io.kintsugi.contract.catalog.CatalogRetainedContract;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareResults;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
-import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
 import io.kintsugi.contract.importer.CatalogImportContract;
 import io.kintsugi.contract.importer.KeptVersionContract;
 import io.kintsugi.contract.importer.SiteBucketContract;
@@ -25,12 +24,10 @@ import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.metadata.catalog.changelog.SiteChangeQuery;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.db.CatalogIntegrityMonitor;
-import io.kintsugi.metadata.catalog.db.RequestBatcher;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.metadata.catalog.quota.GarbageQuota;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
-import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 
@@ -102,17 +99,10 @@ public final class CatalogObjectHandlers {
         CHECK_FENCE,
         request -> GarbageQuota.addFailedWrite(databases.general(), request));
     var commits = new CommitBatcher(databases.commits(), commitQueue, env, cap);
-    var keyChecks =
-        new RequestBatcher<String, String>((bucket, keys) ->
-            dispatcher.integrity().requireNoLostKey(databases.lookups(), bucket, keys).map(keys));
     dispatcher.handle(
         CatalogContract.COMMIT_OBJECT,
         JOURNAL_ASYNC,
-        request ->
-            keyChecks
-                .submit(request.bucket(), request.key())
-                .compose(_ ->
-                    commits.commit(request).recover(dispatcher.changeLog()::failAfterJournal)));
+        request -> commits.commit(request).recover(dispatcher.changeLog()::failAfterJournal));
   }
 
   private static void registerObjects(
@@ -125,40 +115,20 @@ public final class CatalogObjectHandlers {
     dispatcher.handle(
         CatalogContract.FIND_OBJECT,
         CHECK_FENCE,
-        request ->
-            objects
-                .find(request)
-                .recover(cause ->
-                    integrity.onLookupFailed(
-                        db, request.bucket(), request.key(), request.versionId(), cause)));
+        request -> objects.find(request).recover(integrity::onLookupFailed));
     dispatcher.handle(
         CatalogContract.HEAD_OBJECT,
         CHECK_FENCE,
-        request ->
-            objects
-                .head(request)
-                .recover(cause ->
-                    integrity.onLookupFailed(
-                        db, request.bucket(), request.key(), request.versionId(), cause)));
+        request -> objects.head(request).recover(integrity::onLookupFailed));
     var deleter = new ObjectDeleter(databases.general(), dispatcher.env());
-    // Lost keys are looked for afterwards, so that the requests keep their order.
-    dispatcher.handle(
-        CatalogContract.DELETE_OBJECTS,
-        JOURNAL_SYNC,
-        request -> {
-          var keys = request.keys().stream().map(CatalogContract.DeleteKey::key).toList();
-          return deleter
-              .delete(request)
-              .compose(done -> integrity.requireNoLostKey(db, request.bucket(), keys).map(done));
-        });
+    dispatcher.handle(CatalogContract.DELETE_OBJECTS, JOURNAL_SYNC, deleter::delete);
     Function<ShareVersions, Future<ShareResults>> share =
         request -> {
-          var keys = request.versions().stream().map(SharedVersion::key).toList();
           Function<SqlConnection, Future<ShareResults>> transaction =
               tx -> new ShareTransaction(request, dispatcher.env(), retentionCap).run(tx);
-          return integrity
-              .requireNoLostKey(db, request.bucket(), keys)
-              .compose(_ -> databases.general().inTransactionAtMostOnce(transaction))
+          return databases
+              .general()
+              .inTransactionAtMostOnce(transaction)
               .onSuccess(_ -> CrashPoint.SHARE_COMMITTED.hit());
         };
     dispatcher.handle(
@@ -166,15 +136,9 @@ public final class CatalogObjectHandlers {
         JOURNAL_SYNC,
         dispatcher.metadataRate().byBucket(ShareVersions::bucket, share));
     var listing = new ObjectListQuery(databases.general());
-    dispatcher.handle(
-        CatalogContract.LIST_OBJECTS,
-        CHECK_FENCE,
-        request -> integrity.awaitCompleteKeys().compose(_ -> listing.list(request)));
+    dispatcher.handle(CatalogContract.LIST_OBJECTS, CHECK_FENCE, listing::list);
     var versions = new VersionListQuery(databases.general());
-    dispatcher.handle(
-        CatalogContract.LIST_VERSIONS,
-        CHECK_FENCE,
-        request -> integrity.awaitCompleteKeys().compose(_ -> versions.list(request)));
+    dispatcher.handle(CatalogContract.LIST_VERSIONS, CHECK_FENCE, versions::list);
     var updater = new VersionAttributeUpdater(databases.general(), dispatcher.env(), retentionCap);
     dispatcher.handle(
         CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES,
@@ -199,14 +163,36 @@ public final class CatalogObjectHandlers {
       CatalogDispatcher dispatcher, CatalogDatabases databases, RetentionCap retentionCap) {
     var uploads =
         new MultipartUploadRepository(databases.general(), dispatcher.env(), retentionCap);
-    dispatcher.handle(CatalogMultipartContract.FIND_UPLOAD, CHECK_FENCE, uploads::find);
+    var lostRows = dispatcher.lostRows();
     dispatcher.handle(
-        CatalogMultipartContract.LOCATE_STAGED_UPLOAD, CHECK_FENCE, uploads::locateStaged);
-    dispatcher.handle(CatalogMultipartContract.LIST_PARTS, CHECK_FENCE, uploads::listParts);
+        CatalogMultipartContract.FIND_UPLOAD,
+        CHECK_FENCE,
+        request -> lostRows.checkUpload(request.uploadId(), uploads.find(request)));
     dispatcher.handle(
-        CatalogMultipartContract.LIST_PART_CHECKSUMS, CHECK_FENCE, uploads::listPartChecksums);
+        CatalogMultipartContract.LOCATE_STAGED_UPLOAD,
+        CHECK_FENCE,
+        request -> lostRows.checkUpload(request.uploadId(), uploads.locateStaged(request)));
     dispatcher.handle(
-        CatalogMultipartContract.LIST_UPLOADS, CHECK_FENCE, page -> uploads.list(page, false));
+        CatalogMultipartContract.LIST_PARTS,
+        CHECK_FENCE,
+        request ->
+            lostRows
+                .checkUpload(request.uploadId(), uploads.listParts(request))
+                .compose(page -> lostRows.requireAllParts(request, page)));
+    dispatcher.handle(
+        CatalogMultipartContract.LIST_PART_CHECKSUMS,
+        CHECK_FENCE,
+        request ->
+            uploads
+                .listPartChecksums(request)
+                .compose(page -> lostRows.requireCompletedUpload(request.versionId()).map(page)));
+    dispatcher.handle(
+        CatalogMultipartContract.LIST_UPLOADS,
+        CHECK_FENCE,
+        request ->
+            uploads
+                .list(request, false)
+                .compose(page -> lostRows.requireAllUploads(request, page)));
     dispatcher.handle(
         SiteBucketContract.LIST_REPLICA_UPLOADS, CHECK_FENCE, page -> uploads.list(page, true));
     // Shard footers alone are not enough to recover a part, and the wait is short relative to its
@@ -218,7 +204,9 @@ public final class CatalogObjectHandlers {
         JOURNAL_SYNC,
         part -> {
           int queue = Math.floorMod(partCount.getAndIncrement(), CONCURRENT_PART_COMMITS);
-          return partQueues.submit(Integer.toString(queue), () -> uploads.commitPart(part));
+          return lostRows.checkUpload(
+              part.uploadId(),
+              partQueues.submit(Integer.toString(queue), () -> uploads.commitPart(part)));
         });
     dispatcher.handle(
         CatalogMultipartContract.CREATE_UPLOAD,
@@ -228,15 +216,14 @@ public final class CatalogObjectHandlers {
     dispatcher.handle(
         CatalogMultipartContract.COMPLETE_UPLOAD,
         JOURNAL_SYNC,
-        request ->
-            dispatcher
-                .integrity()
-                .requireNoLostKey(databases.lookups(), request.bucket(), List.of(request.key()))
-                .compose(_ -> completer.complete(request)));
+        request -> lostRows.checkUpload(request.uploadId(), completer.complete(request)));
     dispatcher.handle(
         CatalogMultipartContract.ABORT_UPLOAD,
         JOURNAL_SYNC,
-        request -> uploads.abort(request).onSuccess(_ -> announceGarbage(dispatcher)));
+        request ->
+            lostRows
+                .checkUpload(request.uploadId(), uploads.abort(request))
+                .onSuccess(_ -> announceGarbage(dispatcher)));
   }
 
   private static void announceGarbage(CatalogDispatcher dispatcher) {

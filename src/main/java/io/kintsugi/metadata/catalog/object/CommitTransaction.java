@@ -63,6 +63,12 @@ public final class CommitTransaction {
     this.retentionCap = retentionCap;
   }
 
+  /// Like [#run], for writes of sessions that have expired but are not closed yet.
+  Future<List<Outcome>> runForExpiredSessions(SqlConnection tx) {
+    requests.forEach(request -> lowWatermarks.put(request.sessionId(), 0L));
+    return run(tx);
+  }
+
   /// Returns one outcome per request, in request order.
   Future<List<Outcome>> run(SqlConnection tx) {
     return lock(tx)

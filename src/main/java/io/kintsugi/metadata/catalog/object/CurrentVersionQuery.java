@@ -13,14 +13,16 @@ final class CurrentVersionQuery {
   /// cached. Locations are aggregated, so that the version's columns are sent only once.
   ///
   /// The last column repeats the index conditions. Once a zeroed page has been filled again, the
-  /// old index entries lead to other objects' rows, and PostgreSQL does not notice.
+  /// old index entries lead to other objects' rows, and PostgreSQL does not notice. It also checks
+  /// that a key without a row is not lost.
   private static final String SQL =
       "SELECT u.n, b.bucket_id, b.versioning, "
           + ObjectRowMapper.COLUMNS_WITHOUT_PARTS
           + ", "
           + SegmentRowMapper.SEGMENT_COLUMNS
-          + ", l.*, o.current_id IS NOT NULL AND (v.version_id, v.bucket_id, v.key)"
-          + " IS DISTINCT FROM (o.current_id, b.bucket_id, u.key) AS version_lost"
+          + ", l.*, CASE WHEN o.current_id IS NULL THEN NOT require_key(b.bucket_id, u.key)"
+          + " ELSE (v.version_id, v.bucket_id, v.key, b.name)"
+          + " IS DISTINCT FROM (o.current_id, b.bucket_id, u.key, $1) END AS version_lost"
           + """
            FROM (SELECT * FROM bucket WHERE name = $1 OFFSET 0) b
           CROSS JOIN unnest($2::text[]) WITH ORDINALITY AS u(key, n)

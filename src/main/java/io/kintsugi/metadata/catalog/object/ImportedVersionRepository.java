@@ -41,8 +41,7 @@ final class ImportedVersionRepository {
   private static final long MAX_HISTORY_BYTES = 24 << 20;
 
   private static final String KEYS =
-      "SELECT key FROM object WHERE bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1)"
-          + " AND key > $2";
+      "SELECT known_keys(bucket_id, $2, $3, $4) FROM bucket WHERE name = $1";
 
   private static final String HISTORIES =
       """
@@ -60,6 +59,7 @@ final class ImportedVersionRepository {
           UNION ALL
           SELECT * FROM version WHERE bucket_id = o.bucket_id AND key = o.key AND noncurrent
           OFFSET 0) v
+       WHERE require_history((SELECT bucket_id FROM bucket WHERE name = $1), u.key, $3)
        LIMIT $3) h
        WHERE total_bytes - row_bytes <= $4
       """;
@@ -75,16 +75,8 @@ final class ImportedVersionRepository {
   Future<KeyPage> listKeys(ListKeys request) {
     CatalogErrors.requirePageSize(request.max(), 1, MAX_KEYS);
     long max = request.max();
-    var rows =
-        request.through() == null
-            ? db.query(KEYS + " ORDER BY key LIMIT $3", request.bucket(), request.after(), max)
-            : db.query(
-                KEYS + " AND key <= $4 ORDER BY key LIMIT $3",
-                request.bucket(),
-                request.after(),
-                max,
-                request.through());
-    return rows.map(found -> new KeyPage(SqlRows.strings(found)));
+    return db.query(KEYS, request.bucket(), request.after(), request.through(), max)
+        .map(found -> new KeyPage(SqlRows.strings(found)));
   }
 
   Future<KeyHistories> getHistories(GetKeyHistories request) {

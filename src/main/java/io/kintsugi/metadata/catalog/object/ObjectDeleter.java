@@ -16,6 +16,7 @@ import io.kintsugi.metadata.catalog.changelog.BucketUsageCounters;
 import io.kintsugi.metadata.catalog.cluster.TrustedTime;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.LostRowCheck;
 import io.kintsugi.metadata.catalog.db.RequestBatcher;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.TransactionConflictException;
@@ -235,7 +236,10 @@ public final class ObjectDeleter {
         bucket.softDelete() && bucket.versioning() != VersioningMode.NEVER
             ? Database.run(tx, FIND_MARKER_CYCLES, bucket.id(), names)
             : Future.succeededFuture(List.<Row>of());
-    return Future.all(heads, noncurrentNulls, noncurrent, imported, usage, cycles)
+    var intact = LostRowCheck.requireVersions(tx, bucket.id(), request.keys());
+    var recorded = LostCommitRepository.recordDeletions(tx, bucket.id(), names);
+    return Future.all(
+            List.of(heads, noncurrentNulls, noncurrent, imported, usage, cycles, intact, recorded))
         .compose(_ -> {
           var plan =
               new DeletePlan(

@@ -17,6 +17,9 @@ import org.jspecify.annotations.Nullable;
 
 /// Lists the keys of a bucket page by page. With a delimiter it uses a skip scan, which seeks past
 /// all keys under each common prefix.
+///
+/// Both statements merge in `expected_key`. A key that only that table has is lost, and takes its
+/// place in the page as a `misdirected` row.
 public final class ObjectListQuery {
   private static final int MAX_PAGE_SIZE = 1000;
 
@@ -24,6 +27,7 @@ public final class ObjectListQuery {
 
   static final String LIST_FLAT =
       """
+      WITH page AS MATERIALIZED (
       SELECT key, version_id, size_bytes, etag, created, false AS common,
              bucket_id IS DISTINCT FROM (SELECT bucket_id FROM bucket WHERE name = $1)
                AS misdirected,
@@ -36,29 +40,46 @@ public final class ObjectListQuery {
         FROM object
        WHERE bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1) AND NOT marker
          AND key >= $2 AND (key < $3 OR $3 = '')
+       ORDER BY key LIMIT $4)
+      SELECT * FROM page
+      UNION ALL
+      SELECT key, NULL, NULL, NULL, NULL, false, true, NULL, NULL FROM (
+        SELECT key FROM expected_key
+         WHERE bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1) AND NOT marker
+           AND key >= $2 AND (key < $3 OR $3 = '')
+         ORDER BY key LIMIT $4) expected
+       WHERE key NOT IN (SELECT key FROM page)
        ORDER BY key LIMIT $4
+      """;
+
+  /// The bound of the step after `walk`, which skips the keys under a common prefix.
+  static final String NEXT_BOUND =
+      """
+      CASE WHEN walk.at = 0 THEN walk.key || E'\\x01'
+           ELSE left(walk.key, length($5) + walk.at + length($6) - 2) || $7 END
+      """;
+
+  /// Selects the first key from the bound `%1$s` on.
+  private static final String STEP =
+      """
+      SELECT *, strpos(substr(key, length($5) + 1), $6) AS at FROM (
+        (SELECT bucket_id, key, version_id, size_bytes, etag, created FROM object
+          WHERE bucket_id = b.bucket_id AND NOT marker AND key >= %1$s AND (key < $3 OR $3 = '')
+          ORDER BY key LIMIT 1)
+        UNION ALL
+        (SELECT NULL::int, key, NULL::uuid, NULL::bigint, NULL::text, NULL::timestamptz FROM expected_key
+          WHERE bucket_id = b.bucket_id AND NOT marker AND key >= %1$s AND (key < $3 OR $3 = '')
+          ORDER BY key LIMIT 1)
+        ORDER BY key, bucket_id LIMIT 1) first
       """;
 
   /// `$5` is the prefix, `$6` the delimiter and `$7` the successor of its last character.
   static final String LIST_DELIMITED =
       """
       WITH RECURSIVE b AS (SELECT bucket_id FROM bucket WHERE name = $1), walk AS (
-        (SELECT o.*, 1 AS n FROM b, LATERAL (
-           SELECT bucket_id, key, version_id, size_bytes, etag, created,
-                  strpos(substr(key, length($5) + 1), $6) AS at
-             FROM object WHERE bucket_id = b.bucket_id AND key >= $2 AND (key < $3 OR $3 = '')
-               AND NOT marker
-            ORDER BY key LIMIT 1) o)
+        SELECT o.*, 1 AS n FROM b, LATERAL (%s) o
         UNION ALL
-        SELECT o.*, walk.n + 1 FROM walk, b, LATERAL (
-           SELECT bucket_id, key, version_id, size_bytes, etag, created,
-                  strpos(substr(key, length($5) + 1), $6) AS at
-             FROM object
-            WHERE bucket_id = b.bucket_id AND (key < $3 OR $3 = '') AND NOT marker
-              AND key >= CASE WHEN walk.at = 0 THEN walk.key || E'\\x01'
-                              ELSE left(walk.key, length($5) + walk.at + length($6) - 2) || $7 END
-            ORDER BY key LIMIT 1) o
-         WHERE walk.n < $4
+        SELECT o.*, walk.n + 1 FROM walk, b, LATERAL (%s) o WHERE walk.n < $4
       )
       SELECT CASE WHEN at = 0 THEN key
                   ELSE left(key, length($5) + at + length($6) - 1) END AS key,
@@ -71,7 +92,8 @@ public final class ObjectListQuery {
                WHERE v.version_id = walk.version_id
                  AND v.attributes ->> 'owner' IS NOT NULL) AS owner
         FROM walk ORDER BY n
-      """;
+      """
+          .formatted(STEP.formatted("$2"), STEP.formatted(NEXT_BOUND));
 
   private final Database db;
 
@@ -84,7 +106,7 @@ public final class ObjectListQuery {
     SqlIds.requireText("prefix", request.prefix());
     SqlIds.requireText("delimiter", request.delimiter());
     SqlIds.requireText("after", request.after());
-    return db.query("SELECT 1 FROM bucket WHERE name = $1", request.bucket())
+    return db.query("SELECT FROM bucket WHERE name = $1 AND require_bucket($1)", request.bucket())
         .compose(rows -> {
           if (rows.size() == 0) {
             throw CatalogErrors.bucketNotFound(request.bucket());

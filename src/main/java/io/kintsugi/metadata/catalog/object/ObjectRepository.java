@@ -36,7 +36,8 @@ public final class ObjectRepository {
           + ObjectRowMapper.VERSION_COLUMNS
           + " FROM bucket b"
           + " LEFT JOIN object o ON o.bucket_id = b.bucket_id AND o.key = $2"
-          + " LEFT JOIN version v ON v.version_id = o.version_id WHERE b.name = $1";
+          + " LEFT JOIN version v ON v.version_id = o.version_id WHERE b.name = $1"
+          + unlessFound("require_key(b.bucket_id, $2)");
 
   private static final String FIND_BY_ID =
       "SELECT b.bucket_id, b.versioning, "
@@ -45,7 +46,8 @@ public final class ObjectRepository {
           + " AND v.bucket_id = b.bucket_id AND v.deleted_seq IS NULL WHERE b.name = $1";
 
   private static final String FIND_BY_IMPORTED_ID =
-      FIND_BY_ID.replace("v.version_id = $3", ObjectRowMapper.IMPORTED_ID + " = $3");
+      FIND_BY_ID.replace("v.version_id = $3", ObjectRowMapper.IMPORTED_ID + " = $3")
+          + unlessFound("require_version(b.bucket_id, $2, $3)");
 
   /// Finds data until it is collected, even if its version and its bucket have been deleted.
   private static final String FIND_OWNER =
@@ -71,7 +73,8 @@ public final class ObjectRepository {
           + " WHERE o.bucket_id = b.bucket_id AND o.key = $2 AND o.null_version"
           + " UNION ALL SELECT p.* FROM version p"
           + " WHERE p.bucket_id = b.bucket_id AND p.key = $2 AND p.noncurrent AND p.null_version"
-          + ") v ON true WHERE b.name = $1";
+          + ") v ON true WHERE b.name = $1"
+          + unlessFound("require_key(b.bucket_id, $2)");
 
   /// A longer range can span dozens of parts, and up to 80,000 shards.
   private static final long WIDE_RANGE_BYTES = 128L << 20;
@@ -82,6 +85,16 @@ public final class ObjectRepository {
   private record Span(long first, long last) {
     Span within(long sizeBytes) {
       return new Span(Math.max(first, -1), Math.min(last, sizeBytes));
+    }
+
+    /// The segments must be consecutive.
+    boolean isCoveredBy(List<Segment> segments, long sizeBytes) {
+      long from = Math.max(first, 0);
+      long to = Math.min(last, sizeBytes - 1);
+      return from > to
+          || (!segments.isEmpty()
+              && segments.getFirst().offset() <= from
+              && segments.getLast().offset() + segments.getLast().sizeBytes() > to);
     }
 
     boolean overlaps(Segment segment) {
@@ -101,6 +114,12 @@ public final class ObjectRepository {
     this.db = db;
     currentVersions =
         new RequestBatcher<>((bucket, keys) -> CurrentVersionQuery.find(db, bucket, keys));
+  }
+
+  /// Returns a condition that runs a check for lost rows if the lookup has not found its key.
+  private static String unlessFound(String check) {
+    return " AND CASE WHEN (v.bucket_id, v.key) = (b.bucket_id, $2) THEN true ELSE %s END"
+        .formatted(check);
   }
 
   public Future<ObjectEntry> find(FindObject request) {
@@ -148,9 +167,15 @@ public final class ObjectRepository {
     var owner = requireNonNullElse(row.getUUID("data_id"), row.getUUID("version_id"));
     var span = storedSpan(row, info, range);
     boolean large = info.sizeBytes() > WIDE_RANGE_BYTES;
-    return Math.min(span.last(), info.sizeBytes()) - span.first() > WIDE_RANGE_BYTES
-        ? wideSpans.submit(owner.toString(), span.within(EncryptionMetadata.storedBytes(info)))
-        : SegmentRowMapper.findByOwner(db, owner, span.first(), span.last(), large);
+    long storedBytes = EncryptionMetadata.storedBytes(info);
+    var segments =
+        Math.min(span.last(), info.sizeBytes()) - span.first() > WIDE_RANGE_BYTES
+            ? wideSpans.submit(owner.toString(), span.within(storedBytes))
+            : SegmentRowMapper.findByOwner(db, owner, span.first(), span.last(), large);
+    return segments.compose(found ->
+        span.isCoveredBy(found, storedBytes)
+            ? Future.succeededFuture(found)
+            : Future.failedFuture(SegmentRowMapper.segmentMissing(owner)));
   }
 
   private Future<List<List<Segment>>> findSpans(String owner, List<Span> spans) {

@@ -66,14 +66,23 @@ public final class ObjectRowMapper {
 
   /// Locks the existing heads of keys `$2` in buckets `$1`, in the given order. The locking
   /// subquery forces one index lookup per key.
+  ///
+  /// Fails if a key is lost. A write that took it for absent would ignore its condition, and would
+  /// not journal the end of the old version. A new key costs only one lookup in `expected_key`.
   private static final String LOCK_HEADS =
-      "SELECT u.bucket AS name, o.key, o.version_id, o.etag, o.marker, o.null_version,"
-          + " o.size_bytes, o.created, "
-          + MISDIRECTED
-          + " FROM unnest($1::text[], $2::text[]) AS u(bucket, key), LATERAL ("
-          + "SELECT h.* FROM object h"
-          + " WHERE h.bucket_id = (SELECT b.bucket_id FROM bucket b WHERE b.name = u.bucket)"
-          + " AND h.key = u.key FOR UPDATE OF h) o";
+      """
+      SELECT u.bucket AS name, o.key, o.version_id, o.etag, o.marker, o.null_version, o.size_bytes,
+             o.created, %s
+        FROM (SELECT *, (SELECT bucket_id FROM bucket WHERE name = k.bucket) AS id
+                FROM unnest($1::text[], $2::text[]) AS k(bucket, key) OFFSET 0) u
+        LEFT JOIN LATERAL (
+          SELECT h.* FROM object h WHERE h.bucket_id = u.id AND h.key = u.key FOR UPDATE OF h) o ON true
+       WHERE CASE WHEN o.key IS NOT NULL THEN require_key(u.id, u.key)
+                  WHEN (SELECT true FROM expected_key e WHERE e.bucket_id = u.id
+                           AND e.marker = ANY ('{f,t}') AND e.key = u.key LIMIT 1)
+                  THEN NOT require_key(u.id, u.key) END
+      """
+          .formatted(MISDIRECTED);
 
   private static final String FIND_NONCURRENT_NULLS =
       "SELECT u.bucket AS name, o.key, o.version_id, o.etag, o.marker, o.null_version,"
@@ -99,8 +108,10 @@ public final class ObjectRowMapper {
           + " AND o.bucket_id = u.b AND o.key = u.k";
 
   private static final String LOCK_BUCKETS =
-      "SELECT name, bucket_id, versioning, (SELECT content FROM bucket_document d"
-          + " WHERE d.bucket = b.name AND d.kind = 'object-lock'), now(), created,"
+      "SELECT name, bucket_id, versioning, coalesce((SELECT content FROM bucket_document d"
+          + " WHERE d.bucket = b.name AND d.kind = 'object-lock'),"
+          + " (SELECT report_lost_row('bucket_document')::text FROM expected_document e"
+          + " WHERE e.bucket = b.name AND e.kind = 'object-lock')), now(), created,"
           + " soft_delete_seconds IS NOT NULL, site_write_fence(name) FROM bucket b"
           + " WHERE name = ANY($1::text[]) ORDER BY name FOR KEY SHARE OF b";
 

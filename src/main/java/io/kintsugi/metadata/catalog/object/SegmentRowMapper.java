@@ -170,8 +170,7 @@ public final class SegmentRowMapper {
             // A reader would take the data after a lost row for the data that is missing.
             if (segment == null
                 || (!found.isEmpty() && segment.ordinal() > found.getLast().ordinal() + 1)) {
-              throw KintsugiException.unavailable(
-                  "The catalog lacks a segment of version " + SqlIds.hex(owner));
+              throw segmentMissing(owner);
             }
             found.add(segment);
           }
@@ -179,10 +178,17 @@ public final class SegmentRowMapper {
         });
   }
 
-  /// Maps a row with [#JOIN_LOCATION_ARRAYS], or returns null if it has no location.
+  /// Does not fence the catalog, because the rows may be in a gap that a rebuild has accepted.
+  static KintsugiException segmentMissing(UUID owner) {
+    return KintsugiException.unavailable(
+        "The catalog lacks a segment of version " + SqlIds.hex(owner));
+  }
+
+  /// Maps a row with [#JOIN_LOCATION_ARRAYS], or returns null if it has too few locations to be
+  /// read.
   static @Nullable Segment fromArrays(Row row) {
     var indexes = row.getArrayOfShorts("shard_indexes");
-    if (indexes == null) {
+    if (indexes == null || indexes.length < row.getInteger("k")) {
       return null;
     }
     var attemptIds = row.getArrayOfUUIDs("attempt_ids");

@@ -32,8 +32,7 @@ import java.util.List;
 final class SiteHistoryQuery {
   private static final long PAGE_BYTES = 512 << 10;
 
-  private static final String KEYS =
-      "SELECT key FROM object WHERE bucket_id = $1 AND key > $2 ORDER BY key LIMIT " + MAX_KEYS;
+  private static final String KEYS = "SELECT known_keys($1, $2, NULL, " + MAX_KEYS + ")";
 
   /// Ends with the row that exceeds `$3` bytes of JSON, if there is one. A version takes at most
   /// 200 bytes, plus its imported id and its attributes, which escapes can triple.
@@ -51,6 +50,7 @@ final class SiteHistoryQuery {
               OFFSET 0) v, LATERAL (
               SELECT v.attributes - '{import:id,import:source,import:state}'::text[] AS copied,
                      v.attributes ->> 'import:id' AS imported_id) a
+           WHERE require_history($1, u.key, $3::bigint / 200 + 1)
            ORDER BY u.i LIMIT $3::bigint / 200 + 1) h) h
        WHERE total_bytes - bytes <= $3 ORDER BY i, seq
       """
@@ -80,7 +80,7 @@ final class SiteHistoryQuery {
           if (log.state() == CursorState.DIVERGED) {
             throw KintsugiException.unavailable("The catalog was rebuilt or rolled back");
           }
-          var sql = "SELECT bucket_id, created FROM bucket WHERE name = $1";
+          var sql = "SELECT bucket_id, created FROM bucket WHERE name = $1 AND require_bucket($1)";
           return Database.run(tx, sql, request.bucket());
         })
         .compose(rows -> {

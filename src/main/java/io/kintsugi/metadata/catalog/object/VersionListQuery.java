@@ -23,31 +23,35 @@ public final class VersionListQuery {
   private static final int MAX_PAGE_SIZE = 1000;
   private static final String NO_UPPER_BOUND = "";
 
+  /// Selects the first key from the bound `%1$s` on. A lost key has no bucket.
+  private static final String STEP =
+      """
+      SELECT *, CASE WHEN $6 = '' THEN 0 ELSE strpos(substr(key, length($5) + 1), $6) END AS at FROM (
+        (SELECT bucket_id, key FROM object
+          WHERE bucket_id = b.bucket_id AND key >= %1$s AND (key < $3 OR $3 = '') ORDER BY key LIMIT 1)
+        UNION ALL
+        (SELECT NULL::int, key FROM expected_key WHERE NOT marker
+            AND bucket_id = b.bucket_id AND key >= %1$s AND (key < $3 OR $3 = '') ORDER BY key LIMIT 1)
+        UNION ALL
+        (SELECT NULL::int, key FROM expected_key WHERE marker
+            AND bucket_id = b.bucket_id AND key >= %1$s AND (key < $3 OR $3 = '') ORDER BY key LIMIT 1)
+        ORDER BY key, bucket_id LIMIT 1) first
+      """;
+
   /// Parameters: `$1` bucket, `$2` lower bound, `$3` upper bound, `$4` limit, `$5` prefix, `$6`
   /// delimiter or empty, `$7` the successor of its last character.
   private static final String KEYS =
       """
       WITH RECURSIVE b AS (SELECT bucket_id FROM bucket WHERE name = $1), walk AS (
-        (SELECT o.*, 1 AS n FROM b, LATERAL (
-           SELECT bucket_id, key,
-                  CASE WHEN $6 = '' THEN 0 ELSE strpos(substr(key, length($5) + 1), $6) END AS at
-             FROM object WHERE bucket_id = b.bucket_id AND key >= $2 AND (key < $3 OR $3 = '')
-            ORDER BY key LIMIT 1) o)
+        SELECT o.*, 1 AS n FROM b, LATERAL (%s) o
         UNION ALL
-        SELECT o.*, walk.n + 1 FROM walk, b, LATERAL (
-           SELECT bucket_id, key,
-                  CASE WHEN $6 = '' THEN 0 ELSE strpos(substr(key, length($5) + 1), $6) END AS at
-             FROM object
-            WHERE bucket_id = b.bucket_id AND (key < $3 OR $3 = '')
-              AND key >= CASE WHEN walk.at = 0 THEN walk.key || E'\\x01'
-                              ELSE left(walk.key, length($5) + walk.at + length($6) - 2) || $7 END
-            ORDER BY key LIMIT 1) o
-         WHERE walk.n < $4
+        SELECT o.*, walk.n + 1 FROM walk, b, LATERAL (%s) o WHERE walk.n < $4
       )
-      """;
+      """
+          .formatted(STEP.formatted("$2"), STEP.formatted(ObjectListQuery.NEXT_BOUND));
 
   /// For the marker key `$8`, selects only versions older than sequence number `$9`. Keys and
-  /// versions are enumerated from the indexes alone, so that a lost row shows instead of vanishing.
+  /// versions are also enumerated from their second copies, so that a lost row shows.
   private static final String PAGE =
       KEYS
           + """
@@ -66,9 +70,13 @@ public final class VersionListQuery {
             LEFT JOIN LATERAL (
               SELECT c.* FROM (SELECT) one LEFT JOIN version c ON version_id = w.version_id
               UNION ALL SELECT p.* FROM (
-                SELECT seq FROM version WHERE bucket_id = w.bucket_id AND key = w.key AND noncurrent
-                   AND seq < CASE WHEN w.key = $8 THEN $9 ELSE 9223372036854775807 END
-                 ORDER BY seq DESC LIMIT $4) listed LEFT JOIN LATERAL (
+                (SELECT seq FROM version WHERE bucket_id = w.bucket_id AND key = w.key AND noncurrent
+                    AND seq < CASE WHEN w.key = $8 THEN $9 ELSE 9223372036854775807 END
+                  ORDER BY seq DESC LIMIT $4)
+                UNION
+                (SELECT seq FROM expected_version WHERE bucket_id = w.bucket_id AND key = w.key
+                    AND seq < CASE WHEN w.key = $8 THEN $9 ELSE 9223372036854775807 END
+                  ORDER BY seq DESC LIMIT $4)) listed LEFT JOIN LATERAL (
                 SELECT * FROM version
                  WHERE (bucket_id, key, seq) = (w.bucket_id, w.key, listed.seq) AND noncurrent LIMIT 1) p ON true
             ) v ON w.at = 0
@@ -102,7 +110,7 @@ public final class VersionListQuery {
     SqlIds.requireText("prefix", request.prefix());
     SqlIds.requireText("delimiter", request.delimiter());
     SqlIds.requireText("key marker", request.afterKey());
-    return db.query("SELECT 1 FROM bucket WHERE name = $1", request.bucket())
+    return db.query("SELECT FROM bucket WHERE name = $1 AND require_bucket($1)", request.bucket())
         .compose(rows -> {
           if (rows.size() == 0) {
             throw CatalogErrors.bucketNotFound(request.bucket());

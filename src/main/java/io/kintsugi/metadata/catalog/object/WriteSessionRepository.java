@@ -51,6 +51,10 @@ public final class WriteSessionRepository {
           + " AND closed IS NULL AND lease_until > clock_timestamp()"
           + " ORDER BY session_id FOR SHARE";
 
+  /// A session in doubt stays open until [LostCommitRepository] has settled it.
+  private static final String NOT_IN_DOUBT =
+      "session_id NOT IN (SELECT session_id FROM doubted_session)";
+
   private static final String CLOSE_PREVIOUS_INSTANCES =
       """
       UPDATE write_session SET closed = clock_timestamp() WHERE session_id IN (
@@ -58,9 +62,11 @@ public final class WriteSessionRepository {
          WHERE closed IS NULL AND holder = $1 AND process_instance_id IS DISTINCT FROM $2
            AND opened < coalesce((SELECT min(opened) FROM write_session
                                    WHERE holder = $1 AND process_instance_id = $2), now())
+           AND %s
          ORDER BY session_id FOR UPDATE)
       RETURNING session_id
-      """;
+      """
+          .formatted(NOT_IN_DOUBT);
 
   /// Deletes the rejected writes of session `$1` that its low watermark `$2` already excludes.
   public static final String PURGE_REJECTED_WRITES =
@@ -306,8 +312,9 @@ public final class WriteSessionRepository {
             client,
             "UPDATE write_session SET closed = clock_timestamp() WHERE session_id IN ("
                 + "SELECT session_id FROM write_session WHERE closed IS NULL"
-                + " AND lease_until < clock_timestamp() ORDER BY session_id"
-                + " FOR UPDATE SKIP LOCKED) RETURNING session_id")
+                + " AND lease_until < clock_timestamp() AND "
+                + NOT_IN_DOUBT
+                + " ORDER BY session_id FOR UPDATE SKIP LOCKED) RETURNING session_id")
         .compose(
             closed -> HealClaimReleaser.releaseClaims(client, closed).map(SqlRows.strings(closed)));
   }

@@ -69,7 +69,9 @@ public final class CatalogRebuildRepository {
                origin_outage, scan, scan_issue, coverage, pack_coverage, origin_fault,
                bucket_document, tree, tree_write_intent, orphan_candidate, heal_task, heal_damage,
                heal_request, heal_request_task, tree_object, bucket_usage, journaled_row,
-               notification_cursor, notification_outbox, notification_status, quota_garbage, tree_file
+               notification_cursor, notification_outbox, notification_status, quota_garbage,
+               expected_key, expected_version, expected_upload, expected_part, expected_bucket,
+               expected_document, tree_file, expected_file, session_server, doubted_deletion
       RESTART IDENTITY CASCADE
       """;
 

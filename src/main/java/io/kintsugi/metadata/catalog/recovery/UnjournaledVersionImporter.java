@@ -11,6 +11,7 @@ import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.metadata.catalog.object.ImportedVersionRules;
+import io.kintsugi.metadata.catalog.object.LaterChangeSql;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
@@ -34,34 +35,7 @@ final class UnjournaledVersionImporter {
 
   static final String DROP_INDEX = "DROP INDEX IF EXISTS version_deleted";
 
-  /// Checks whether bucket `$1` was created or key `$2` was changed after `$3`. Restriping a
-  /// segment does not count as a change. Nor does a time in the future: it dates from when the
-  /// clock was ahead, unless `$3` is in the future too, because the clock is now behind.
-  private static final String FIND_LATER_CHANGE =
-      """
-      WITH later AS (
-        SELECT tstzrange($3, CASE WHEN $3 <= now() THEN now() + interval '1 hour' END, '()') AS times)
-      SELECT 1 FROM later, bucket WHERE bucket_id = $1 AND coalesce(revived_at, created) <@ times
-      UNION ALL
-      SELECT 1 FROM later, (
-          SELECT * FROM version
-           WHERE version_id = (SELECT version_id FROM object WHERE bucket_id = $1 AND key = $2)
-          UNION ALL SELECT * FROM version WHERE bucket_id = $1 AND key = $2 AND noncurrent
-          UNION ALL SELECT * FROM version WHERE bucket_id = $1 AND key = $2 AND deleted_seq IS NOT NULL
-        ) v LEFT JOIN LATERAL (
-          SELECT * FROM segment WHERE write_id = v.version_id
-          UNION ALL SELECT * FROM segment WHERE owner_id = v.version_id AND owner_id <> write_id
-        ) s ON true
-       WHERE (v.created <@ times
-           OR (SELECT deleted_at FROM retained_version WHERE version_id = v.version_id) <@ times
-           OR (s.deleted_at <@ times AND NOT s.restriped)
-           OR (s.created <@ times AND NOT EXISTS (
-                SELECT FROM segment r
-                 WHERE r.restriped AND r.ordinal = s.ordinal AND r.deleted_at <= s.created
-                   AND r.write_id <> s.write_id AND r.owner_id = s.owner_id
-                   AND (r.write_id = s.owner_id OR r.owner_id <> r.write_id))))
-       LIMIT 1
-      """;
+  private static final String FIND_LATER_CHANGE = LaterChangeSql.of("deleted_seq IS NOT NULL");
 
   private final SqlConnection tx;
   private final ImportVersion version;

@@ -251,8 +251,13 @@ public final class RetentionPolicyRepository {
 
   private static Future<RetentionPolicy> loadOwn(
       RuntimeEnvironment env, SqlConnection tx, String bucket) {
+    // A bucket whose rules are lost would fall under the global ones.
+    var check = "SELECT require_journaled_row('policy', $1)";
     return Database.run(tx, FIND, rowName(bucket))
-        .compose(rows -> env.compute(() -> toPolicy(rows)));
+        .compose(rows ->
+            rows.size() == 0
+                ? Database.run(tx, check, rowName(bucket)).map(_ -> toPolicy(rows))
+                : env.compute(() -> toPolicy(rows)));
   }
 
   private static RetentionPolicy toPolicy(RowSet<Row> rows) {

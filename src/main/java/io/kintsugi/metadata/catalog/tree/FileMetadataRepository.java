@@ -80,7 +80,10 @@ public final class FileMetadataRepository {
             "SELECT "
                 + COLUMNS
                 + " FROM unnest($1::text[], $2::text[]) AS u(origin_id, path)"
-                + " JOIN tree_file f ON f.origin_id = u.origin_id AND f.path = u.path",
+                + " LEFT JOIN tree_file f ON f.origin_id = u.origin_id AND f.path = u.path"
+                + " WHERE CASE WHEN (f.origin_id, f.path) = (u.origin_id, u.path) THEN true"
+                + " ELSE (SELECT report_lost_row('tree_file') FROM expected_file e"
+                + " WHERE e.origin_id = u.origin_id AND e.path = u.path) END",
             storable.stream().map(FileName::originId).toArray(String[]::new),
             storable.stream().map(FileName::path).toArray(String[]::new))
         .map(rows -> new FileRecords(SqlRows.map(rows, FileMetadataRepository::toFileRecord)));

@@ -404,7 +404,7 @@ public final class CatalogRebuilder {
             membership -> checkOrigins().compose(origins -> resetWitnesses(membership, origins)))
         .compose(_ -> abandoned.delete())
         .compose(_ -> {
-          var finder = new UnjournaledVersionFinder(env, keys);
+          var finder = new UnjournaledVersionFinder(env, keys, _ -> true);
           enterPhase(RebuildPhase.IMPORTING, finder::progress);
           return finder.adopt(
               inventory.inPlaceIds(clusterId), this::requireAccepted, adopted, notAdopted);

@@ -28,6 +28,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -39,6 +40,7 @@ final class UnjournaledVersionFinder {
 
   private final LeaseTerm env;
   private final RecoveryFooterReader footerReader;
+  private final Predicate<String> isCandidate;
   private final Map<String, Set<StoredShard>> unknownWrites = new TreeMap<>();
   private final Map<String, List<VerifiedShard>> versions = new TreeMap<>();
   private final Set<String> ownedIds = new LinkedHashSet<>();
@@ -50,8 +52,16 @@ final class UnjournaledVersionFinder {
   private int searchedOrigins;
   private int totalOrigins;
 
-  UnjournaledVersionFinder(LeaseTerm env, KeyRing keys) {
+  /// What a search has found.
+  ///
+  /// @param results the writes that the catalog does not know, oldest first
+  /// @param blockingOrigins the origins that failed, if a write may be missing because of them
+  record Findings(List<ValidationResult> results, Set<String> blockingOrigins) {}
+
+  /// @param isCandidate selects the write ids to examine
+  UnjournaledVersionFinder(LeaseTerm env, KeyRing keys, Predicate<String> isCandidate) {
     this.env = env;
+    this.isCandidate = isCandidate;
     footerReader = new RecoveryFooterReader(env, keys);
   }
 
@@ -65,6 +75,24 @@ final class UnjournaledVersionFinder {
       Consumer<String> onRisk,
       List<String> adopted,
       List<String> rejected) {
+    return search(readableIds)
+        .compose(findings -> {
+          if (!findings.blockingOrigins().isEmpty()) {
+            onRisk.accept("the latest writes may be on origins that failed: " + failures);
+          }
+          return SequentialFutures.forEach(
+              findings.results(), result -> adopt(result, adopted, rejected));
+        })
+        .onSuccess(_ -> {
+          failures.forEach((id, reason) -> rejected.add(id + " was not searched: " + reason));
+          if (unfinished > 0) {
+            rejected.add(unfinished + " incomplete writes");
+          }
+        });
+  }
+
+  /// @param readableIds the origins that count as failed if they cannot be searched
+  Future<Findings> search(Set<String> readableIds) {
     return JournalRequests.listOrigins(env)
         .compose(origins -> {
           var ids = origins.stream().map(OriginState::id).toList();
@@ -76,7 +104,7 @@ final class UnjournaledVersionFinder {
         .compose(
             _ -> SequentialFutures.forEach(List.copyOf(unknownWrites.values()), this::verifyWrite))
         .compose(_ -> dropRestoredVersions())
-        .compose(_ -> {
+        .map(_ -> {
           var results =
               versionsByAge().stream()
                   .map(
@@ -85,16 +113,8 @@ final class UnjournaledVersionFinder {
           boolean incomplete =
               unfinished > 0 || results.stream().anyMatch(result -> result.version() == null);
           // Several origins could hold all shards of a write.
-          if (failures.size() > (incomplete ? 0 : 1)) {
-            onRisk.accept("the latest writes may be on origins that failed: " + failures);
-          }
-          return SequentialFutures.forEach(results, result -> adopt(result, adopted, rejected));
-        })
-        .onSuccess(_ -> {
-          failures.forEach((id, reason) -> rejected.add(id + " was not searched: " + reason));
-          if (unfinished > 0) {
-            rejected.add(unfinished + " incomplete writes");
-          }
+          boolean mayLackWrites = failures.size() > (incomplete ? 0 : 1);
+          return new Findings(results, mayLackWrites ? Set.copyOf(failures.keySet()) : Set.of());
         });
   }
 
@@ -142,6 +162,7 @@ final class UnjournaledVersionFinder {
   private Future<?> collectUnknown(List<StoredShard> copies) {
     var ids = new HashSet<String>();
     copies.forEach(copy -> ids.add(copy.name().writeId().toString()));
+    ids.removeIf(isCandidate.negate());
     return SequentialFutures.forEach(
         SequentialFutures.partition(List.copyOf(ids), REQUEST_BATCH_SIZE),
         page ->

@@ -59,7 +59,8 @@ final class UnjournaledVersionValidator {
     if (!last.draft().segment().last()) {
       return rejected(name, "the last segment is missing");
     }
-    return new ValidationResult(name, toAdoptRequest(first, last.etag(), offset, segments), null);
+    return new ValidationResult(
+        name, toAdoptRequest(last.draft(), last.etag(), offset, segments), null);
   }
 
   /// Returns an attempt id for a shard whose real one is unknown. It is unique within the write and

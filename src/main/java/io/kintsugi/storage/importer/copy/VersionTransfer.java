@@ -23,6 +23,7 @@ import io.kintsugi.contract.model.object.ChecksumScheme;
 import io.kintsugi.contract.model.object.EncryptionRequest;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.model.object.StoredHeaders;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.object.ObjectContract.CreateDataKey;
@@ -108,13 +109,20 @@ public final class VersionTransfer {
       SourceBucket.Download download, SourceMetadata metadata, Map<String, String> identity) {
     boolean whole = version.parts() == 0;
     var sink = context.env().streams().offer();
+    var given = metadata.checksum();
+    // MinIO gives the single-part copy of a multipart object the composite checksum of the
+    // original.
+    boolean ofParts =
+        given != null && (whole ? given.type() == ChecksumType.COMPOSITE : isComposite(given));
+    var expected = ofParts ? null : given;
+    var algorithm = expected == null ? null : expected.algorithm();
     var request =
         new PutObject(
             bucket.name(),
             version.key(),
             version.sizeBytes(),
             metadata.contentType(),
-            metadata.headers(),
+            StoredHeaders.withPendingChecksum(metadata.headers(), algorithm),
             metadata.metadata(),
             WritePrecondition.NONE,
             sink.offer(),
@@ -122,18 +130,12 @@ public final class VersionTransfer {
             encryption(metadata),
             CALLER,
             null);
-    var given = metadata.checksum();
-    // MinIO gives the single-part copy of a multipart object the composite checksum of the
-    // original.
-    boolean ofParts =
-        given != null && (whole ? given.type() == ChecksumType.COMPOSITE : isComposite(given));
-    var expected = ofParts ? null : given;
     return store(
             download,
             version.sizeBytes(),
             sink,
             context.env().bus().requestWithBody(sink, ObjectContract.PUT_OBJECT, request),
-            expected == null ? null : expected.algorithm(),
+            algorithm,
             expected)
         .map(stored -> noteEtag(stored.versionId(), stored.info()));
   }

@@ -48,7 +48,7 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
   private static final int ESTIMATED_FOOTER_BYTES = 1024;
 
   private final SegmentWriterContext context;
-  private final PartialManifest target;
+  private PartialManifest target;
   private final ErasureLayout targetLayout;
   private final Bucket bucket;
   private final long placementSeed;
@@ -199,6 +199,12 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
   @Override
   public Future<Void> whenWritable() {
     return writer().whenWritable();
+  }
+
+  @Override
+  public void replaceAttributes(PartialManifest.Attributes attributes) {
+    target = target.withAttributes(attributes);
+    writer().replaceAttributes(attributes);
   }
 
   @Override

@@ -7,6 +7,7 @@ import io.kintsugi.common.transfer.UploadReceiver;
 import io.kintsugi.common.transfer.UploadTarget;
 import io.kintsugi.common.transfer.WriteMemory;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.model.checksum.ObjectChecksum;
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -19,6 +20,7 @@ import io.kintsugi.storage.object.encryption.EncryptingStream;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -213,15 +215,30 @@ public final class ObjectDataWriter implements UploadTarget {
         });
   }
 
+  /// Puts the checksum of the ended body in the place of a pending one, so that a rebuild finds it
+  /// in the footer of the last segment.
+  private void recordChecksum(SegmentSink last, ObjectChecksum checksum) {
+    var attributes = job.attributes();
+    var header = checksum.algorithm().header();
+    var reserved = attributes.headers().getOrDefault(header, "");
+    if (ObjectChecksum.isPending(header, reserved)
+        && reserved.length() == checksum.value().length()) {
+      var headers = new HashMap<>(attributes.headers());
+      headers.putAll(checksum.toHeaders());
+      last.replaceAttributes(
+          PartialManifest.Attributes.of(attributes.contentType(), headers, attributes.metadata()));
+    }
+  }
+
   /// Checks the declared size and seals the last segment.
-  Future<WriteResult> finish() {
+  Future<WriteResult> finish(@Nullable ObjectChecksum checksum) {
     if (failure != null) {
       return Future.failedFuture(failure);
     }
     if (receivedBytes != job.sizeBytes()) {
       return Future.failedFuture(wrongSize("The body is shorter than its declared size"));
     }
-    return finishBody().compose(this::finish);
+    return finishBody().compose(md5 -> finish(md5, checksum));
   }
 
   /// Writes any buffered ciphertext and returns the ETag.
@@ -238,10 +255,13 @@ public final class ObjectDataWriter implements UploadTarget {
                 : etagHasher.finish());
   }
 
-  private Future<WriteResult> finish(String md5) {
+  private Future<WriteResult> finish(String md5, @Nullable ObjectChecksum checksum) {
     var current = segment;
     if (failure != null || current == null) {
       return Future.failedFuture(failure != null ? failure : notOpen());
+    }
+    if (checksum != null) {
+      recordChecksum(current, checksum);
     }
     return current
         .finish(job.isPart() ? null : md5, job.isPart() ? md5 : null)

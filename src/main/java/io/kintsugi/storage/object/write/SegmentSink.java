@@ -2,6 +2,7 @@ package io.kintsugi.storage.object.write;
 
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.format.PartialManifest;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import org.jspecify.annotations.Nullable;
@@ -13,6 +14,9 @@ public interface SegmentSink {
 
   /// Completes when more data may be appended.
   Future<Void> whenWritable();
+
+  /// Replaces the attributes in the footer with others of the same length, before [#finish].
+  void replaceAttributes(PartialManifest.Attributes attributes);
 
   /// Seals the fully appended segment. Completes when a quorum of shards is durable.
   Future<Segment> finish(@Nullable String etag, @Nullable String partMd5);

@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 /// and each replica is then sent in a batch with those of other writes.
 public final class SmallSegmentWriter implements SegmentSink {
   private final SegmentWriterContext context;
-  private final PartialManifest targetManifest;
+  private PartialManifest targetManifest;
   private final ShardHeader header;
   private final Bucket bucket;
   private final long placementHash;
@@ -90,6 +90,11 @@ public final class SmallSegmentWriter implements SegmentSink {
   @Override
   public Future<Void> whenWritable() {
     return Future.succeededFuture();
+  }
+
+  @Override
+  public void replaceAttributes(PartialManifest.Attributes attributes) {
+    targetManifest = targetManifest.withAttributes(attributes);
   }
 
   @Override

@@ -17,7 +17,6 @@ import org.jspecify.annotations.Nullable;
 /// Computes the parity, block headers and shard digests of one segment. It may run on any thread,
 /// but stripes must be encoded one at a time and in order.
 final class StripeEncoder {
-  private final PartialManifest draft;
   private final ClusterKey key;
   private final ReedSolomonCodec codec;
   private final List<ShardHeader> headers = new ArrayList<>();
@@ -27,7 +26,6 @@ final class StripeEncoder {
   record SealedFooter(Buffer footer, String footerSha256, List<String> shardSha256) {}
 
   StripeEncoder(PartialManifest draft, ClusterKey key) {
-    this.draft = draft;
     this.key = key;
     var geometry = draft.geometry();
     codec = ReedSolomonCodec.of(geometry.k(), geometry.m());
@@ -57,7 +55,9 @@ final class StripeEncoder {
   }
 
   /// Finishes the digests and encodes the footer. Call it once, after the last stripe.
-  SealedFooter seal(@Nullable String etag, @Nullable String partMd5) {
+  ///
+  /// @param draft the constructor's, or one with other attributes of the same length
+  SealedFooter seal(PartialManifest draft, @Nullable String etag, @Nullable String partMd5) {
     var shardDigests = digests.stream().map(ShardDigest::finish).toList();
     var footer = ShardFooter.encode(draft.seal(etag, partMd5, shardDigests), key);
     return new SealedFooter(

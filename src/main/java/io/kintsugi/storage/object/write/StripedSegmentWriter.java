@@ -34,7 +34,7 @@ public final class StripedSegmentWriter implements SegmentSink {
   /// Shards up to this size are sent as a single buffer.
   private static final int MAX_SINGLE_WRITE_BYTES = 160 * 1024;
 
-  private final PartialManifest draft;
+  private PartialManifest draft;
   private final StripeLayout stripeLayout;
   private final EtagHasher etagHasher;
   private final OrderedComputeQueue encodeQueue;
@@ -153,9 +153,15 @@ public final class StripedSegmentWriter implements SegmentSink {
   }
 
   @Override
+  public void replaceAttributes(PartialManifest.Attributes attributes) {
+    draft = draft.withAttributes(attributes);
+  }
+
+  @Override
   public Future<Segment> finish(@Nullable String etag, @Nullable String partMd5) {
     return Future.all(List.copyOf(inFlight))
-        .compose(_ -> encodeQueue.submit(footerCostBytes(), () -> encoder.seal(etag, partMd5)))
+        .compose(
+            _ -> encodeQueue.submit(footerCostBytes(), () -> encoder.seal(draft, etag, partMd5)))
         .compose(this::sendFooter)
         .onFailure(cause -> abort(KintsugiException.from(cause)));
   }

@@ -218,7 +218,7 @@ public final class WritePipeline {
     // Starting from a future ensures that a thrown exception also releases the memory.
     return Future.succeededFuture()
         .compose(_ -> body.writeTo(writer, memory))
-        .compose(_ -> writer.finish())
+        .compose(_ -> writer.finish(BodyChecksum.checksumOf(body.checksum())))
         .onFailure(cause -> writer.abort(KintsugiException.from(cause)))
         .onComplete(_ -> memory.close());
   }

@@ -1,0 +1,268 @@
+-- PostgreSQL reads a page of zeros as an empty page, and then drops the index entries that lead to
+-- it. The tables named expected_* therefore hold a second copy of the keys of the rows on whose
+-- absence a request would act. A key without its row proves damage. A row without its key proves
+-- nothing, so no answer depends on these tables. Triggers fill them, also during a rebuild.
+
+-- The keys of `object`.
+CREATE TABLE expected_key (
+  bucket_id integer NOT NULL,
+  marker    boolean NOT NULL,
+  key       text COLLATE "C" NOT NULL
+) WITH (autovacuum_vacuum_scale_factor = 0.005, autovacuum_vacuum_insert_scale_factor = 0.005);
+
+-- The noncurrent versions.
+CREATE TABLE expected_version (
+  version_id uuid NOT NULL,
+  bucket_id  integer NOT NULL,
+  key        text COLLATE "C" NOT NULL,
+  seq        bigint NOT NULL,
+  -- The id that clients use instead of version_id: 'null', or the one at the source of an import.
+  alias      text
+) WITH (autovacuum_vacuum_scale_factor = 0.05);
+
+-- The multipart uploads that were not aborted.
+CREATE TABLE expected_upload (
+  upload_id  uuid NOT NULL,
+  bucket_id  integer NOT NULL,
+  key        text COLLATE "C" NOT NULL,
+  -- NULL while it is open.
+  version_id uuid
+);
+
+-- The parts of open uploads.
+CREATE TABLE expected_part (
+  upload_id uuid NOT NULL,
+  number    integer NOT NULL
+);
+
+-- The names of the buckets.
+CREATE TABLE expected_bucket (
+  name text COLLATE "C" NOT NULL
+);
+
+-- The documents of buckets and trees.
+CREATE TABLE expected_document (
+  bucket text COLLATE "C" NOT NULL,
+  kind   text COLLATE "C" NOT NULL
+);
+
+-- The files in trees that have a hash. Without it, a file would be served unverified.
+CREATE TABLE expected_file (
+  origin_id text COLLATE "C" NOT NULL,
+  path      text COLLATE "C" NOT NULL
+);
+
+-- Never returns. The node fences the catalog when it gets this error.
+CREATE FUNCTION report_lost_row(source text) RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+  RAISE data_corrupted USING message = format('the table %s has lost rows', source);
+END $$;
+
+-- In `columns` and `condition`, @ stands for a row of the source. A new row whose key is already
+-- expected would replace a lost one, so it is refused.
+DO $$
+DECLARE
+  copy text;
+  source text;
+  primary_key text;
+  columns text;
+  condition text;
+  remove text;
+  add text;
+BEGIN
+  FOR copy, source, primary_key, columns, condition IN VALUES
+    ('expected_key', 'object', 'bucket_id, marker, key', '@.bucket_id, @.marker, @.key', 'true'),
+    ('expected_version', 'version', 'version_id',
+     '@.version_id, @.bucket_id, @.key, @.seq,'
+     ' CASE WHEN @.null_version THEN ''null'' ELSE @.attributes ->> ''import:id'' END', '@.noncurrent'),
+    ('expected_upload', 'upload', 'upload_id', '@.upload_id, @.bucket_id, @.key, @.version_id',
+     '@.state <> ''aborted'''),
+    ('expected_part', 'part', 'upload_id, number', '@.upload_id, @.number', 'true'),
+    ('expected_bucket', 'bucket', 'name', '@.name', '@.name IS NOT NULL'),
+    ('expected_document', 'bucket_document', 'bucket, kind', '@.bucket, @.kind', 'true'),
+    ('expected_file', 'tree_file', 'origin_id, path', '@.origin_id, @.path', 'true')
+  LOOP
+    EXECUTE format('INSERT INTO %s SELECT %s FROM %s r WHERE %s',
+                   copy, replace(columns, '@', 'r'), source, replace(condition, '@', 'r'));
+    EXECUTE format('ALTER TABLE %s ADD PRIMARY KEY (%s)', copy, primary_key);
+    remove := format('IF %s THEN DELETE FROM %s WHERE (%s) = (%s); END IF;',
+                     replace(condition, '@', 'OLD'), copy, primary_key,
+                     'OLD.' || replace(primary_key, ', ', ', OLD.'));
+    add := format('INSERT INTO %s VALUES (%s) ON CONFLICT DO NOTHING;'
+                  ' IF NOT FOUND THEN PERFORM report_lost_row(%L); END IF;',
+                  copy, replace(columns, '@', 'NEW'), source);
+    EXECUTE format(
+      'CREATE FUNCTION add_%1$s() RETURNS trigger LANGUAGE plpgsql AS $f$
+       BEGIN %3$s RETURN NULL; END $f$;
+       CREATE FUNCTION change_%1$s() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT
+       SET plan_cache_mode = force_generic_plan SET enable_seqscan = off AS $f$
+       BEGIN %4$s IF TG_OP = ''UPDATE'' AND %6$s THEN %3$s END IF; RETURN NULL; END $f$;
+       CREATE TRIGGER expect_insert AFTER INSERT ON %2$s FOR EACH ROW
+         WHEN (%6$s) EXECUTE FUNCTION add_%1$s();
+       CREATE TRIGGER expect_update AFTER UPDATE ON %2$s FOR EACH ROW
+         WHEN ((%5$s OR %6$s) AND (%5$s, %7$s) IS DISTINCT FROM (%6$s, %8$s))
+         EXECUTE FUNCTION change_%1$s();
+       CREATE TRIGGER expect_delete AFTER DELETE ON %2$s FOR EACH ROW
+         WHEN (%5$s) EXECUTE FUNCTION change_%1$s()',
+      copy, source, add, remove, replace(condition, '@', 'OLD'), replace(condition, '@', 'NEW'),
+      replace(columns, '@', 'OLD'), replace(columns, '@', 'NEW'));
+  END LOOP;
+END $$;
+
+CREATE INDEX expected_version_order ON expected_version (bucket_id, key, seq DESC);
+CREATE INDEX expected_version_alias ON expected_version (bucket_id, key, alias) WHERE alias IS NOT NULL;
+CREATE INDEX expected_upload_open ON expected_upload (bucket_id, key) WHERE version_id IS NULL;
+CREATE INDEX expected_upload_version ON expected_upload (version_id) WHERE version_id IS NOT NULL;
+
+-- The keys of a bucket in a range, including lost ones.
+CREATE FUNCTION known_keys(bucket integer, after text, through text, max bigint) RETURNS SETOF text
+LANGUAGE sql STABLE AS $$
+  (SELECT key FROM object WHERE bucket_id = bucket
+      AND key > after AND (key <= through OR through IS NULL) ORDER BY key LIMIT max)
+  UNION (SELECT key FROM expected_key WHERE bucket_id = bucket AND NOT marker
+            AND key > after AND (key <= through OR through IS NULL) ORDER BY key LIMIT max)
+  UNION (SELECT key FROM expected_key WHERE bucket_id = bucket AND marker
+            AND key > after AND (key <= through OR through IS NULL) ORDER BY key LIMIT max)
+  ORDER BY key LIMIT max
+$$;
+
+---- Checks ----------------------------------------------------------------------------------------
+-- Each require_* function returns true, or reports damage. It uses the snapshot of the calling
+-- statement, so a concurrent change is no damage. It reads the rows themselves and compares their
+-- keys again: an index can still list a lost row, or lead to another that has taken its place.
+
+CREATE FUNCTION require_version_row(id uuid, bucket integer, wanted text) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  RETURN coalesce((SELECT (version_id, bucket_id, key) = (id, bucket, wanted)
+                     FROM version WHERE version_id = id LIMIT 1), false) OR report_lost_row('version');
+END $$;
+
+-- Covers a key, its current version and its null version, which are all that a PUT replaces.
+CREATE FUNCTION require_key(bucket integer, wanted text) RETURNS boolean LANGUAGE plpgsql STABLE
+SET plan_cache_mode = force_generic_plan SET enable_seqscan = off AS $$
+DECLARE
+  head object;
+BEGIN
+  SELECT * INTO head FROM object WHERE bucket_id = bucket AND key = wanted;
+  IF NOT FOUND THEN
+    PERFORM report_lost_row('object') FROM expected_key
+      WHERE bucket_id = bucket AND marker = ANY ('{f,t}') AND key = wanted;
+  ELSIF (head.bucket_id, head.key) <> (bucket, wanted) THEN
+    PERFORM report_lost_row('object');
+  ELSIF require_version_row(head.version_id, bucket, wanted) AND NOT head.null_version THEN
+    PERFORM require_version_row(version_id, bucket, wanted) FROM expected_version
+      WHERE bucket_id = bucket AND key = wanted AND alias = 'null';
+  END IF;
+  RETURN true;
+END $$;
+
+-- Covers a key and the version that a client has named.
+CREATE FUNCTION require_version(bucket integer, wanted text, id text) RETURNS boolean
+LANGUAGE plpgsql STABLE SET plan_cache_mode = force_generic_plan SET enable_seqscan = off AS $$
+DECLARE
+  own_id uuid := substring(id FROM '^[0-9a-f]{32}$');
+BEGIN
+  PERFORM require_version_row(version_id, bucket_id, key) FROM (
+    SELECT version_id, bucket_id, key FROM expected_version WHERE version_id = own_id
+    UNION ALL SELECT version_id, bucket_id, key FROM retained_version WHERE version_id = own_id
+    UNION ALL SELECT version_id, bucket_id, key FROM expected_version
+               WHERE bucket_id = bucket AND key = wanted AND alias = id) expected;
+  RETURN require_key(bucket, wanted);
+END $$;
+
+-- Covers a key and its newest `depth` noncurrent versions.
+CREATE FUNCTION require_history(bucket integer, wanted text, depth bigint) RETURNS boolean
+LANGUAGE plpgsql STABLE SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+SET enable_sort = off AS $$
+BEGIN
+  PERFORM require_version_row(version_id, bucket, wanted) FROM (
+    SELECT version_id FROM expected_version WHERE bucket_id = bucket AND key = wanted
+     ORDER BY seq DESC LIMIT depth) newest;
+  RETURN require_key(bucket, wanted);
+END $$;
+
+CREATE FUNCTION require_upload(id uuid) RETURNS boolean LANGUAGE plpgsql STABLE
+SET plan_cache_mode = force_generic_plan SET enable_seqscan = off AS $$
+BEGIN
+  PERFORM report_lost_row('upload') FROM expected_upload e WHERE upload_id = id
+      AND (SELECT (upload_id, key) = (id, e.key) FROM upload WHERE upload_id = id LIMIT 1) IS NOT TRUE;
+  RETURN true;
+END $$;
+
+-- Covers an upload and its parts with the numbers in a range.
+CREATE FUNCTION require_parts(id uuid, after integer, through integer) RETURNS boolean
+LANGUAGE plpgsql STABLE SET plan_cache_mode = force_generic_plan SET enable_seqscan = off AS $$
+BEGIN
+  PERFORM report_lost_row('part') FROM (
+    SELECT upload_id, number, true FROM expected_part
+     WHERE upload_id = id AND number > after AND number <= through
+    EXCEPT SELECT upload_id, number, size_bytes >= 0 FROM part
+     WHERE upload_id = id AND number > after AND number <= through) lost;
+  RETURN require_upload(id);
+END $$;
+
+-- Covers one row of a journaled table whose key is `name`. Its copy in journaled_row counts unless a
+-- change is queued.
+CREATE FUNCTION require_journaled_row(source text, name text) RETURNS boolean LANGUAGE plpgsql STABLE
+SET search_path FROM CURRENT SET plan_cache_mode = force_generic_plan SET enable_seqscan = off AS $$
+DECLARE
+  wanted jsonb := jsonb_build_object('name', name);
+  present boolean;
+BEGIN
+  IF NOT EXISTS (SELECT FROM journaled_row WHERE table_name = source AND key = wanted) THEN
+    RETURN true;
+  END IF;
+  EXECUTE format('SELECT r.name = $1 AND r.xmin IS NOT NULL FROM %s r WHERE r.name = $1', source)
+     INTO present USING name;
+  IF present OR EXISTS (SELECT FROM rebuild)
+      OR EXISTS (SELECT FROM pending_row_change WHERE table_name = source AND key = wanted) THEN
+    RETURN true;
+  END IF;
+  RETURN report_lost_row(source);
+END $$;
+
+-- Covers a bucket or tree and its documents.
+CREATE FUNCTION require_bucket(wanted text) RETURNS boolean LANGUAGE plpgsql STABLE
+SET plan_cache_mode = force_generic_plan SET enable_seqscan = off AS $$
+DECLARE
+  stored bucket;
+BEGIN
+  SELECT * INTO stored FROM bucket WHERE name = wanted;
+  IF NOT FOUND THEN
+    PERFORM report_lost_row('bucket') FROM expected_bucket WHERE name = wanted;
+    PERFORM require_journaled_row('tree', wanted);
+  ELSIF stored.name IS DISTINCT FROM wanted THEN
+    PERFORM report_lost_row('bucket');
+  END IF;
+  PERFORM report_lost_row('bucket_document') FROM (
+    SELECT bucket, kind, true FROM expected_document WHERE bucket = wanted
+    EXCEPT SELECT bucket, kind, digest <> '' FROM bucket_document WHERE bucket = wanted) lost;
+  RETURN true;
+END $$;
+
+-- Compares the size of each journaled table with what the journal has and is about to get. Unlike
+-- the other checks, it takes a snapshot per table, because a rebuild may truncate them meanwhile.
+CREATE FUNCTION require_journaled_tables() RETURNS boolean LANGUAGE plpgsql
+SET search_path FROM CURRENT SET enable_seqscan = on SET enable_indexonlyscan = off AS $$
+DECLARE
+  source text;
+  surplus bigint;
+BEGIN
+  FOR source IN SELECT name FROM journaled_table WHERE to_regclass(name) IS NOT NULL LOOP
+    EXECUTE format(
+      'SELECT (SELECT count(*) FROM %s) - (SELECT count(body) FROM journaled_row WHERE table_name = $1)
+            - (SELECT count(body) - count((SELECT j.body FROM journaled_row j
+                                            WHERE j.table_name = $1 AND j.key = p.key))
+                 FROM (SELECT DISTINCT ON (key) key, body FROM pending_row_change
+                        WHERE table_name = $1 ORDER BY key, id DESC) p)
+         FROM journaled_table WHERE name = $1 AND attached AND NOT EXISTS (SELECT FROM rebuild)', source)
+      INTO surplus USING source;
+    IF surplus <> 0 THEN
+      PERFORM report_lost_row(CASE WHEN surplus < 0 THEN source ELSE 'journaled_row' END);
+    END IF;
+  END LOOP;
+  PERFORM report_lost_row('bucket_document')
+    WHERE (SELECT count(*) FROM bucket_document) < (SELECT count(*) FROM expected_document);
+  RETURN true;
+END $$;
