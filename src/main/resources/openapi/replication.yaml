@@ -36,7 +36,7 @@ paths:
                 buckets:
                   type: array
                   maxItems: 1000
-                  description: All buckets if omitted
+                  description: Existing buckets; all, also future ones, if omitted
                   items: {type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,254}$"}
                 identities: {type: boolean, description: "Offers users, groups, keys and policies"}
               additionalProperties: false
@@ -47,6 +47,7 @@ paths:
             type: object
             properties:
               invitation: {type: string, description: A secret that is returned only once}
+              excluded_buckets: {type: array, items: {type: string}, description: As in the status}
               replication_change: {type: string, description: The options as the audit log records them}
 
   /api/v1/replication/join:
@@ -55,6 +56,7 @@ paths:
       summary: Make this site a replica, or replace the invitation and options of a replica
       tags: [replication]
       x-permission: admin
+      x-risks: [purge]
       requestBody:
         required: true
         content:
@@ -67,8 +69,8 @@ paths:
                 soft_delete:
                   type: string
                   description: >-
-                    How long this site retains what the primary deletes, or off. Unchanged if
-                    omitted, and 7d at first
+                    How long this site retains what the primary deletes, or off. It applies to
+                    existing buckets too. Unchanged if omitted, and 7d at first
                 bytes_per_second:
                   type: [integer, string]
                   description: The limit on downloads, such as 50MB; 0 for none. Unchanged if omitted
@@ -95,6 +97,7 @@ paths:
       summary: Make the replica the primary, or undo a demotion
       tags: [replication]
       x-permission: admin
+      x-risks: [incomplete-copy]
       requestBody:
         content:
           application/json:
@@ -111,7 +114,9 @@ paths:
                   description: To trust for it, in PEM format; by default a single node's own, if self-signed
                 force:
                   type: boolean
-                  description: Does not ask the primary. Writes after complete_up_to may be missing
+                  description: >-
+                    Does not ask the primary, and takes no endpoint. Writes after complete_up_to may
+                    be missing. The same as accepting incomplete-copy
               additionalProperties: false
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/Replication"}}
@@ -238,8 +243,14 @@ components:
         peer_id: {type: [string, "null"], description: Null until a replica has called}
         peer_endpoint: {type: [string, "null"], description: Only on the replica}
         buckets: {type: array, items: {type: string}, description: Empty for all buckets}
-        identities: {type: boolean}
-        soft_delete: {type: string, description: Of the buckets while this site is the replica}
+        excluded_buckets:
+          type: array
+          items: {type: string}
+          description: >-
+            The primary's own buckets from before a planned switch, which are not replicated. The
+            replica knows the first 100
+        identities: {type: boolean, description: False unless both sites have chosen it}
+        soft_delete: {type: string, description: The least period of every replica bucket}
         bytes_per_second: {type: integer}
         paused: {type: boolean}
         paused_buckets: {type: array, items: {type: string}}
@@ -247,9 +258,13 @@ components:
         complete_up_to:
           type: [string, "null"]
           format: date-time
-          description: Every earlier write is on the replica. Null until the first copy is complete
+          description: >-
+            Every earlier write to a replicated bucket is on the replica. Null until the first copy
+            is complete, and after a forced promotion that has left excluded buckets behind
         lag_seconds: {type: integer, description: "The age of complete_up_to, or else of the link"}
-        backlog: {type: integer, description: Known changes that are not copied yet}
+        backlog:
+          type: [integer, "null"]
+          description: The changes that are not copied yet. Null if this site cannot count them
         comparing: {type: boolean}
         last_contact: {type: [string, "null"], format: date-time}
         problem:

@@ -10,6 +10,7 @@ import io.kintsugi.metadata.catalog.BucketUsageAudit;
 import io.kintsugi.storage.driver.FaultyTcpProxy.FaultMode;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.Executors;
@@ -112,6 +113,10 @@ final class SiteModel {
     for (var site : List.of(primary, replica)) {
       assertThat(readCompleteUpTo(site.status())).isBefore(cutAt);
     }
+    assertThat(primary.status().path("backlog").asText()).isNotEqualTo("0");
+    await("an unknown backlog")
+        .atMost(RunningSite.TIMEOUT)
+        .until(replica::status, status -> status.path("backlog").isNull());
     primary.line().setMode(FaultMode.NONE);
   }
 
@@ -187,19 +192,28 @@ final class SiteModel {
     }
   }
 
+  /// The replica's own bucket is empty, so that both sites still list the same versions.
   private void switchAsPlanned() {
+    var own = "own-" + random.nextInt(1_000_000);
+    replica.s3().createBucket(r -> r.bucket(own));
     primary.runCommand("replication demote");
     replica.runCommand("replication promote --endpoint " + replica.endpoint());
     exchangeRoles();
+    replica.runCommand("replication status --timeout " + RunningSite.TIMEOUT.toSeconds() + "s");
+    assertThat(replica.s3().listBuckets().buckets()).noneMatch(bucket -> bucket.name().equals(own));
+    primary.s3().deleteBucket(r -> r.bucket(own));
   }
 
   private void switchByForceAndRejoin() throws Exception {
     primary.line().setMode(FaultMode.RESET);
     sendBurst();
     kill(primary);
+    // The promotion names no time if a planned switch has excluded a bucket.
+    var claimed = readCompleteUpTo(replica.status());
     var promoted = replica.runCommand("replication promote --force --json").json();
     exchangeRoles();
-    workload.acceptForcedSwitch(primary, readCompleteUpTo(promoted));
+    workload.acceptForcedSwitch(
+        primary, Collections.max(List.of(claimed, readCompleteUpTo(promoted))));
     sendBurst();
     if (random.nextBoolean()) {
       workload.recreateBucket(primary);

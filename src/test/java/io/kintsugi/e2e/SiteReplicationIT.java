@@ -52,6 +52,7 @@ class SiteReplicationIT {
     BLOCK.matcher(Files.readString(GUIDE)).results().forEach(blocks::add);
     examples.put("https://a.example.com:9001", a.endpoint());
     examples.put("https://b.example.com:9001", b.endpoint());
+    examples.put("https://survivor.example.com:9001", a.endpoint());
     examples.put("b.pem", b.certificate().toString());
     examples.put("invitation", directory.resolve("invitation").toString());
     examples.put("--wait", "--wait --timeout " + RunningSite.TIMEOUT.toSeconds() + "s");
@@ -65,6 +66,7 @@ class SiteReplicationIT {
       setUpReplication();
       assertThat(annOnB.get("books", "novel")).isEqualTo(LARGE);
       refuseWrongRoles();
+      countBacklogDuringAPause();
       restoreOneBucket();
       restoreBackupFromBeforeThePrimaryPublishedABucket();
       assertThat(readAnonymously(b)).isEqualTo("403");
@@ -112,6 +114,14 @@ class SiteReplicationIT {
             b.tryCommand("replication promote --endpoint " + b.endpoint()));
     assertThat(refusals).allSatisfy(result -> assertThat(result.code()).isOne());
     assertThat(List.of(a.role(), b.role())).containsExactly("primary", "replica");
+  }
+
+  private void countBacklogDuringAPause() {
+    assertThat(b.runCommand("replication pause").out()).contains("Backlog:        unknown");
+    a.store().put("books", "during-pause", SMALL);
+    assertThat(a.status().path("backlog").asLong()).isPositive();
+    b.runCommand("replication resume");
+    b.assertCatchesUpWith(a);
   }
 
   private void restoreOneBucket() throws Exception {
@@ -235,8 +245,8 @@ class SiteReplicationIT {
     var output = "";
     for (var line : fillIn(block.group(1)).lines().toList()) {
       switch (line) {
-        case "# On A:" -> site = a;
-        case "# On B:" -> site = b;
+        case "# On A:", "# On the survivor:", "# On the primary:" -> site = a;
+        case "# On B:", "# On the failed site:", "# On the replica:" -> site = b;
         default -> output = run(site, line);
       }
     }

@@ -4,6 +4,7 @@ import io.kintsugi.contract.importer.ImportContract.HoldDecision;
 import io.kintsugi.contract.importer.ImportContract.ImportIssue;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
@@ -115,7 +116,12 @@ public final class ReplicationContract {
     }
   }
 
-  public record IssuedInvitation(String invitation) {
+  /// The excluded buckets are those of [SiteRow#excluded].
+  public record IssuedInvitation(String invitation, List<String> excluded) {
+    public IssuedInvitation {
+      excluded = List.copyOf(excluded);
+    }
+
     @Override
     public String toString() {
       return "***";
@@ -124,7 +130,7 @@ public final class ReplicationContract {
 
   /// What the operator of a site has chosen. The other site cannot change it.
   ///
-  /// @param softDeleteMillis of the buckets while this site is the replica; 0 for none
+  /// @param softDeleteMillis the least period of every replica bucket; 0 for none
   /// @param bytesPerSecond the limit on downloads; 0 for none
   public record SiteOptions(long softDeleteMillis, long bytesPerSecond, boolean identities) {
     public static final SiteOptions DEFAULT = new SiteOptions(7 * 86_400_000L, 0, false);
@@ -133,15 +139,16 @@ public final class ReplicationContract {
   /// Makes this site a replica. On a replica, it replaces the key and the options.
   ///
   /// @param rejoin whether existing buckets become replicas, keeping what the primary lacks
-  public record JoinSite(String invitation, SiteOptions options, boolean rejoin) {
+  public record JoinSite(
+      String invitation, SiteOptions options, boolean rejoin, AcceptedRisks accepted) {
     @Override
     public String toString() {
       return "***";
     }
   }
 
-  /// Only a planned switch needs the address.
-  public record PromoteSite(@Nullable SiteAddress address, boolean force) {}
+  /// A planned switch needs the address. A forced one has none, and accepts an incomplete copy.
+  public record PromoteSite(@Nullable SiteAddress address, AcceptedRisks accepted) {}
 
   /// A bucket limits a pause or its end to that bucket. A decision needs [SiteAction#RESUME].
   public record ControlSite(
@@ -151,15 +158,15 @@ public final class ReplicationContract {
 
   public record SiteRoleChanged() {}
 
-  /// How far the replica has come. The primary knows only the first four members.
+  /// How far the replica has come. The primary knows neither the issues nor the held buckets.
   ///
   /// @param completeUpTo every earlier write is on the replica; null during the first copy
-  /// @param backlog the changes that are not copied yet
+  /// @param backlog the changes that are not copied yet; null if this site cannot count them
   /// @param issues the first of the things that are not copied
   /// @param heldBuckets the number of versions that wait for a [HoldDecision], by bucket
   public record SiteProgress(
       @Nullable Instant completeUpTo,
-      long backlog,
+      @Nullable Long backlog,
       @Nullable SiteProblem problem,
       @Nullable Instant lastContact,
       boolean comparing,
@@ -179,7 +186,8 @@ public final class ReplicationContract {
 
   /// The state of replication, without secrets.
   ///
-  /// @param site its `invitation` is null
+  /// @param site its `invitation` is null. Its identities and excluded buckets are those in effect
+  ///   for the link, whichever site has chosen them.
   /// @param peerEndpoint known only on the replica
   /// @param progress in the response to a forced promotion, the last one as a replica
   /// @param lagMillis the age of `completeUpTo`, or of the link if that is unknown; 0 without one
@@ -194,6 +202,8 @@ public final class ReplicationContract {
   ///
   /// @param id empty if this site has never replicated
   /// @param buckets the replicated ones; empty for all
+  /// @param excluded the buckets that were this site's own when a planned switch made it the
+  ///   primary. They are not replicated.
   /// @param peerId null until a replica has called
   /// @param invitation of the primary, encrypted; null unless this site follows one
   /// @param since when the link began in its present direction
@@ -202,6 +212,7 @@ public final class ReplicationContract {
       String id,
       SiteRole role,
       List<String> buckets,
+      List<String> excluded,
       SiteOptions options,
       @Nullable String peerId,
       @Nullable String invitation,
@@ -214,6 +225,7 @@ public final class ReplicationContract {
             "",
             SiteRole.NONE,
             List.of(),
+            List.of(),
             SiteOptions.DEFAULT,
             null,
             null,
@@ -224,20 +236,59 @@ public final class ReplicationContract {
 
     public SiteRow {
       buckets = List.copyOf(buckets);
+      excluded = List.copyOf(excluded);
       pausedBuckets = List.copyOf(pausedBuckets);
     }
 
     public SiteRow withLink(SiteRole newRole, @Nullable String peer, @Nullable String encrypted) {
       return new SiteRow(
-          id, newRole, buckets, options, peer, encrypted, since, rejoin, paused, pausedBuckets);
+          id,
+          newRole,
+          buckets,
+          excluded,
+          options,
+          peer,
+          encrypted,
+          since,
+          rejoin,
+          paused,
+          pausedBuckets);
     }
 
     public SiteRow withPause(boolean all, List<String> names) {
-      return new SiteRow(id, role, buckets, options, peerId, invitation, since, rejoin, all, names);
+      return new SiteRow(
+          id, role, buckets, excluded, options, peerId, invitation, since, rejoin, all, names);
     }
 
-    public boolean covers(String bucket) {
-      return buckets.isEmpty() || buckets.contains(bucket);
+    public SiteRow withExcluded(List<String> names) {
+      return new SiteRow(
+          id,
+          role,
+          buckets,
+          names,
+          options,
+          peerId,
+          invitation,
+          since,
+          rejoin,
+          paused,
+          pausedBuckets);
+    }
+
+    public SiteRow withIdentities(boolean identities) {
+      var next = new SiteOptions(options.softDeleteMillis(), options.bytesPerSecond(), identities);
+      return new SiteRow(
+          id,
+          role,
+          buckets,
+          excluded,
+          next,
+          peerId,
+          invitation,
+          since,
+          rejoin,
+          paused,
+          pausedBuckets);
     }
   }
 

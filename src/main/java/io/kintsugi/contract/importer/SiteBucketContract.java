@@ -10,6 +10,7 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadPage;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.bucket.BucketQuota;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.bus.RpcMethod;
 import java.util.List;
 import java.util.Map;
@@ -26,6 +27,16 @@ public final class SiteBucketContract {
   public static final RpcMethod<ListReplicaBuckets, ReplicaBuckets> LIST_REPLICA_BUCKETS =
       new RpcMethod<>(
           "catalog.call.list-replica-buckets.v1", ListReplicaBuckets.class, ReplicaBuckets.class);
+  public static final RpcMethod<ListSiteNames, SiteNames> LIST_SITE_NAMES =
+      new RpcMethod<>("catalog.call.list-site-names.v1", ListSiteNames.class, SiteNames.class);
+
+  /// Changes a page of buckets, and must be repeated until it changes none.
+  public static final RpcMethod<SetReplicaSoftDelete, ChangedBuckets> SET_REPLICA_SOFT_DELETE =
+      new RpcMethod<>(
+          "catalog.call.set-replica-soft-delete.v1",
+          SetReplicaSoftDelete.class,
+          ChangedBuckets.class);
+
   public static final RpcMethod<ListUploads, UploadPage> LIST_REPLICA_UPLOADS =
       new RpcMethod<>("catalog.call.list-replica-uploads.v1", ListUploads.class, UploadPage.class);
   public static final RpcMethod<ApplySiteBucket, AppliedBucket> APPLY_SITE_BUCKET =
@@ -97,6 +108,32 @@ public final class SiteBucketContract {
       identities = Map.copyOf(identities);
     }
   }
+
+  /// An empty scope selects all names.
+  public record ListSiteNames(List<String> scope) {
+    public ListSiteNames {
+      scope = List.copyOf(scope);
+    }
+  }
+
+  /// The names that are in use on this site, each list in order.
+  ///
+  /// @param own the buckets that are no replicas
+  /// @param replicas includes the deleted ones that soft delete retains
+  public record SiteNames(List<String> own, List<String> replicas, List<String> trees) {
+    public SiteNames {
+      own = List.copyOf(own);
+      replicas = List.copyOf(replicas);
+      trees = List.copyOf(trees);
+    }
+  }
+
+  /// Lengthens the period of the replica buckets that have less, and shortens that of those which
+  /// have exactly the site's former period. Fails with a refusal if that would purge versions
+  /// sooner.
+  public record SetReplicaSoftDelete(long seconds, long formerSeconds, AcceptedRisks accepted) {}
+
+  public record ChangedBuckets(int count) {}
 
   /// Creates or updates a replica bucket. Fails with CONFLICT if the name is otherwise in use.
   ///

@@ -47,6 +47,12 @@ public final class SiteFeedContract {
   public static final RpcMethod<ReadSiteChanges, SiteChanges> READ_SITE_CHANGES =
       new RpcMethod<>(
           "catalog.call.read-site-changes.v1", ReadSiteChanges.class, SiteChanges.class);
+
+  /// Reads the same page for this site's status. It issues no cursor, and so writes nothing.
+  public static final RpcMethod<ReadSiteChanges, SiteChanges> PEEK_SITE_CHANGES =
+      new RpcMethod<>(
+          "catalog.call.peek-site-changes.v1", ReadSiteChanges.class, SiteChanges.class);
+
   public static final RpcMethod<ReadSiteHistories, SiteHistories> READ_SITE_HISTORIES =
       new RpcMethod<>(
           "catalog.call.read-site-histories.v1", ReadSiteHistories.class, SiteHistories.class);
@@ -64,13 +70,25 @@ public final class SiteFeedContract {
   ///
   /// @param completeUpTo null until its first comparison has ended
   /// @param backlog the number of keys that it has yet to copy
+  /// @param details null if its release does not send them
   public record ReplicaReport(
-      @Nullable Instant completeUpTo, long backlog, @Nullable String problem) {}
+      @Nullable Instant completeUpTo,
+      long backlog,
+      @Nullable String problem,
+      @Nullable ReplicaDetails details) {}
+
+  /// The rest of a [ReplicaReport].
+  ///
+  /// @param queued the part of the backlog that is before the cursor of the call
+  /// @param identities whether it copies users, groups, keys and policies
+  public record ReplicaDetails(long queued, boolean comparing, boolean identities) {}
 
   /// Precedes every call but `handover`. Fails with CONFLICT unless this site serves the peer.
   ///
   /// @param report null except in a call of `changes`
-  public record AdmitPeer(String peerId, @Nullable ReplicaReport report) {}
+  /// @param cursor that of the call of `changes`
+  public record AdmitPeer(
+      String peerId, @Nullable ReplicaReport report, @Nullable FeedCursor cursor) {}
 
   /// What the peer may read of this site.
   ///

@@ -147,12 +147,13 @@ final class SiteFeedHandler {
       RpcMethod<Q, A> method,
       BiFunction<Q, PeerGrant, Q> restriction) {
     return read(context, method.requestType())
-        .compose(request -> admit(peer, null).map(grant -> restriction.apply(request, grant)))
+        .compose(request ->
+            admit(new AdmitPeer(peer, null, null)).map(grant -> restriction.apply(request, grant)))
         .compose(request -> env.bus().request(method, request));
   }
 
-  private Future<PeerGrant> admit(String peer, @Nullable ReplicaReport report) {
-    return env.bus().request(SiteFeedContract.ADMIT_PEER, new AdmitPeer(peer, report));
+  private Future<PeerGrant> admit(AdmitPeer call) {
+    return env.bus().request(SiteFeedContract.ADMIT_PEER, call);
   }
 
   private Future<FeedPage> poll(S3Exchange exchange, String peer, PollChanges request) {
@@ -160,15 +161,17 @@ final class SiteFeedHandler {
     var sent = request.report();
     requireCursor(request.cursor());
     var time = sent.completeUpTo();
-    requireValid(sent.backlog() >= 0 && (time == null || time.getEpochSecond() >= 0));
+    requireValid(sent.details() == null || sent.details().queued() >>> 56 == 0);
+    requireValid(sent.backlog() >>> 56 == 0 && (time == null || time.getEpochSecond() >= 0));
     var report =
         new ReplicaReport(
             time != null && time.isAfter(exchange.now()) ? exchange.now() : time,
             sent.backlog(),
-            sent.problem() == null ? null : UntrustedText.sanitize(sent.problem()));
+            sent.problem() == null ? null : UntrustedText.sanitize(sent.problem()),
+            sent.details());
     long waitMillis = Math.clamp(request.waitMillis(), 0, SiteFeedContract.MAX_WAIT.toMillis());
     long deadlineNanos = env.nanos() + waitMillis * 1_000_000;
-    return admit(peer, report)
+    return admit(new AdmitPeer(peer, report, request.cursor()))
         .onSuccess(_ -> exchange.excludeFromMetrics())
         .compose(grant -> awaitChanges(exchange, grant, request.cursor(), deadlineNanos))
         .compose(page -> exchange.requireStillAuthorized().map(page));

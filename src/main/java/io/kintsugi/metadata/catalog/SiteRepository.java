@@ -3,6 +3,7 @@ package io.kintsugi.metadata.catalog;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 
+import io.kintsugi.common.throttle.TaskLimiter;
 import io.kintsugi.contract.importer.ImportContract;
 import io.kintsugi.contract.importer.ReplicationContract;
 import io.kintsugi.contract.importer.ReplicationContract.SaveSiteRow;
@@ -10,11 +11,13 @@ import io.kintsugi.contract.importer.ReplicationContract.SiteOptions;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRow;
 import io.kintsugi.contract.importer.ReplicationContract.StoredSite;
+import io.kintsugi.contract.importer.SiteFeedContract;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.metadata.catalog.bucket.BucketValidator;
+import io.kintsugi.metadata.catalog.changelog.SiteChangeQuery;
 import io.kintsugi.metadata.catalog.cluster.LeaseRepository;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlRows;
@@ -30,11 +33,11 @@ final class SiteRepository {
   private static final String SAVE =
       """
       INSERT INTO site (id, role, buckets, options, peer_id, invitation, since, rejoin, paused,
-                        paused_buckets, replica_complete)
-      VALUES ($1, $2, $3, $4::text::jsonb, $5, $6, $7, $8, $9, $10, $11)
+                        paused_buckets, replica_complete, excluded)
+      VALUES ($1, $2, $3, $4::text::jsonb, $5, $6, $7, $8, $9, $10, $11, $13)
       ON CONFLICT (singleton) DO UPDATE SET role = $2, buckets = $3, options = excluded.options,
         peer_id = $5, invitation = $6, since = $7, rejoin = $8, paused = $9, paused_buckets = $10,
-        replica_complete = $11
+        replica_complete = $11, excluded = $13
       WHERE site.id = $1 AND site.role = $12
       """;
 
@@ -54,6 +57,11 @@ final class SiteRepository {
         ReplicationContract.SAVE_SITE_ROW,
         JOURNAL_SYNC,
         request -> db.inTransaction(tx -> save(tx, request)));
+    var peeks = new TaskLimiter(1);
+    dispatcher.handle(
+        SiteFeedContract.PEEK_SITE_CHANGES,
+        CHECK_FENCE,
+        request -> peeks.run(() -> SiteChangeQuery.peek(db, request)));
   }
 
   private static StoredSite toSite(Row row) {
@@ -62,6 +70,7 @@ final class SiteRepository {
             row.getString("id"),
             LabeledEnum.parse(SiteRole.class, row.getString("role")),
             List.of(row.getArrayOfStrings("buckets")),
+            List.of(row.getArrayOfStrings("excluded")),
             JsonCodec.decode(row.getJsonObject("options").encode(), SiteOptions.class),
             row.getString("peer_id"),
             row.getString("invitation"),
@@ -94,7 +103,8 @@ final class SiteRepository {
                 row.paused(),
                 row.pausedBuckets().toArray(String[]::new),
                 complete == null ? null : complete.atOffset(ZoneOffset.UTC),
-                request.expected().label()))
+                request.expected().label(),
+                row.excluded().toArray(String[]::new)))
         .compose(saved -> {
           if (saved.rowCount() == 0) {
             throw KintsugiException.unavailable("The role of this site has just changed.");

@@ -145,6 +145,7 @@ final class ConditionCollector {
   private @Nullable VerificationStatus verification;
   private @Nullable Long abandonedBytes;
   private @Nullable SiteStatus site;
+  private @Nullable Long siteBacklog;
   private boolean siteRoleChanged;
   private double healsCompleted = Double.NaN;
   private Instant lastHealProgress = Instant.EPOCH;
@@ -224,7 +225,9 @@ final class ConditionCollector {
       return Future.succeededFuture();
     }
     return request(ReplicationContract.GET_SITE_STATUS, new GetSite())
-        .onSuccess(status -> site = status);
+        .onSuccess(status -> site = status)
+        .onComplete(result ->
+            siteBacklog = result.succeeded() ? result.result().progress().backlog() : null);
   }
 
   /// The lag keeps growing while the import service does not respond.
@@ -232,9 +235,10 @@ final class ConditionCollector {
     if (site != null) {
       double lagSeconds = ageSeconds(site.now().minusMillis(site.lagMillis()));
       boolean linked = site.site().role() != SiteRole.NONE;
-      double backlog = (double) site.progress().backlog();
       sink.accept(ConditionGauge.REPLICATION_LAG_SECONDS, Map.of(), linked ? lagSeconds : 0);
-      sink.accept(ConditionGauge.REPLICATION_BACKLOG_CHANGES, Map.of(), backlog);
+    }
+    if (siteBacklog != null) {
+      sink.accept(ConditionGauge.REPLICATION_BACKLOG_CHANGES, Map.of(), siteBacklog.doubleValue());
     }
   }
 

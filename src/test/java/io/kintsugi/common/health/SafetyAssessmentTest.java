@@ -70,10 +70,20 @@ public class SafetyAssessmentTest {
       SiteRole role, @Nullable Integer lagSeconds, @Nullable SiteProblemCode code) {
     var row =
         new SiteRow(
-            "a", role, List.of(), SiteOptions.DEFAULT, "b", null, AT, false, false, List.of());
+            "a",
+            role,
+            List.of(),
+            List.of(),
+            SiteOptions.DEFAULT,
+            "b",
+            null,
+            AT,
+            false,
+            false,
+            List.of());
     var problem = code == null ? null : new SiteProblem(code, "text of the peer");
     var completeUpTo = lagSeconds == null ? null : AT;
-    var progress = new SiteProgress(completeUpTo, 3, problem, AT, false, List.of(), Map.of());
+    var progress = new SiteProgress(completeUpTo, 3L, problem, AT, false, List.of(), Map.of());
     long lagMillis = lagSeconds == null ? 0 : lagSeconds * 1_000L;
     return new SiteStatus(row, null, progress, AT.plusMillis(lagMillis), lagMillis);
   }

@@ -13,6 +13,7 @@ import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.contract.importer.SiteBucketContract;
 import io.kintsugi.metadata.catalog.counter.CounterUpdater;
 import io.kintsugi.metadata.catalog.counter.VerifiedShareQuery;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
@@ -31,7 +32,9 @@ public final class CatalogBucketHandlers {
       BucketRepository buckets,
       RetentionCap cap,
       boolean publicAcls) {
-    registerBuckets(dispatcher, buckets);
+    var softDelete = new ReplicaSoftDelete(dispatcher, databases.general(), buckets);
+    dispatcher.handle(SiteBucketContract.SET_REPLICA_SOFT_DELETE, CHECK_FENCE, softDelete::set);
+    registerBuckets(dispatcher, buckets, softDelete);
     new SiteBucketRepository(dispatcher, databases.general(), buckets).register();
     var userQuotas = new UserQuotaRepository(databases.general());
     dispatcher.handle(CatalogContract.SET_USER_QUOTA, JOURNAL_SYNC, userQuotas::set);
@@ -45,7 +48,8 @@ public final class CatalogBucketHandlers {
         CatalogHealContract.GET_UPLOAD_BACKLOG, CHECK_FENCE, new UploadBacklogQuery(counters)::get);
   }
 
-  private static void registerBuckets(CatalogDispatcher dispatcher, BucketRepository buckets) {
+  private static void registerBuckets(
+      CatalogDispatcher dispatcher, BucketRepository buckets, ReplicaSoftDelete softDelete) {
     dispatcher.handle(CatalogContract.GET_BUCKET, CHECK_FENCE, buckets::get);
     dispatcher.handle(
         CatalogContract.LIST_BUCKETS,
@@ -65,7 +69,7 @@ public final class CatalogBucketHandlers {
         rate.<UpdateBucket, Bucket>byBucket(
             request ->
                 request.quota() == null && request.softDelete() == null ? request.name() : null,
-            buckets::update);
+            request -> softDelete.requireSitePeriod(request).compose(buckets::update));
     dispatcher.handle(
         CatalogContract.CREATE_BUCKET,
         JOURNAL_SYNC,

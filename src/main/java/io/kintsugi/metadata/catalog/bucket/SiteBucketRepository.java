@@ -16,9 +16,11 @@ import io.kintsugi.contract.importer.SiteBucketContract.AppliedBucket;
 import io.kintsugi.contract.importer.SiteBucketContract.ApplySiteBucket;
 import io.kintsugi.contract.importer.SiteBucketContract.ExportSiteBuckets;
 import io.kintsugi.contract.importer.SiteBucketContract.ListReplicaBuckets;
+import io.kintsugi.contract.importer.SiteBucketContract.ListSiteNames;
 import io.kintsugi.contract.importer.SiteBucketContract.ReplicaBuckets;
 import io.kintsugi.contract.importer.SiteBucketContract.SiteBucket;
 import io.kintsugi.contract.importer.SiteBucketContract.SiteBucketPage;
+import io.kintsugi.contract.importer.SiteBucketContract.SiteNames;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -70,7 +72,8 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
       %s (extract(epoch FROM created) * 1000000)::bigint AS identity FROM (
         SELECT b.*, sum(size) OVER (ORDER BY name) - size AS preceding_bytes, count(*) OVER () AS total
           FROM (SELECT * FROM bucket WHERE name > $3 AND is_in_site_scope(name, $1)
-                   AND is_in_site_scope(name, $2) ORDER BY name LIMIT $4::int + 1) b,
+                   AND is_in_site_scope(name, $2) AND NOT is_excluded_bucket(name)
+                 ORDER BY name LIMIT $4::int + 1) b,
                LATERAL (SELECT coalesce(sum(octet_length(content)), 0) AS size FROM %s) sizes) b
        WHERE preceding_bytes < 1048576 ORDER BY name LIMIT $4::int
       """
@@ -78,6 +81,15 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
 
   private static final String TREES =
       "SELECT name FROM tree WHERE is_in_site_scope(name, $1) ORDER BY name LIMIT 100";
+
+  private static final String NAMES =
+      """
+      SELECT ARRAY(SELECT name FROM bucket
+                    WHERE is_in_site_scope(name, $1) AND NOT is_replica_bucket(name) ORDER BY name),
+             ARRAY(SELECT name FROM site_bucket
+                    WHERE is_in_site_scope(name, $1) AND is_replica_bucket(name) ORDER BY name),
+             ARRAY(SELECT name FROM tree WHERE is_in_site_scope(name, $1) ORDER BY name)
+      """;
 
   private static final String REPLICAS =
       "identity FROM bucket b JOIN site_bucket USING (name) WHERE is_replica_bucket(name)";
@@ -124,6 +136,7 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
   void register() {
     dispatcher.handle(SiteBucketContract.EXPORT_SITE_BUCKETS, CHECK_FENCE, this::export);
     dispatcher.handle(SiteBucketContract.LIST_REPLICA_BUCKETS, CHECK_FENCE, this::list);
+    dispatcher.handle(SiteBucketContract.LIST_SITE_NAMES, CHECK_FENCE, this::listNames);
     dispatcher.handle(SiteBucketContract.APPLY_SITE_BUCKET, CHECK_FENCE, this::apply);
     dispatcher.handle(SiteBucketContract.DELETE_REPLICA_BUCKET, JOURNAL_SYNC, this::delete);
   }
@@ -163,6 +176,18 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
     return db.query("SELECT name, " + REPLICAS + condition, request.name())
         .map(rows -> rows.stream().collect(toMap(row -> row.getString(0), row -> row.getLong(1))))
         .map(ReplicaBuckets::new);
+  }
+
+  private Future<SiteNames> listNames(ListSiteNames request) {
+    request.scope().forEach(name -> SqlIds.requireText("bucket", name));
+    Object scope = request.scope().toArray(String[]::new);
+    return db.query(NAMES, scope)
+        .map(rows -> rows.iterator().next())
+        .map(row ->
+            new SiteNames(
+                List.of(row.getArrayOfStrings(0)),
+                List.of(row.getArrayOfStrings(1)),
+                List.of(row.getArrayOfStrings(2))));
   }
 
   private Future<AppliedBucket> apply(ApplySiteBucket request) {

@@ -62,6 +62,15 @@ public final class SiteChangeQuery {
        ORDER BY seq
       """;
 
+  /// A change of an excluded bucket still moves the cursor, but has no name.
+  private static final String NAMED_PAGE =
+      """
+      SELECT seq, kind, at, key, identities,
+             CASE WHEN bucket = ANY((SELECT excluded FROM site)::text[]) THEN NULL ELSE bucket END AS bucket
+        FROM (%s) page ORDER BY seq
+      """
+          .formatted(PAGE);
+
   private static final List<String> KINDS =
       Stream.of(
               ChangeKind.BUCKET_CREATED,
@@ -85,9 +94,14 @@ public final class SiteChangeQuery {
   private SiteChangeQuery() {}
 
   public static Future<SiteChanges> read(Database db, ReadSiteChanges request) {
-    return db.withRepeatableRead()
-        .inTransaction(tx -> locate(tx, request.cursor()).compose(log -> read(tx, request, log)))
+    return peek(db, request)
         .compose(changes -> issue(db, request.cursor(), changes.next()).map(changes));
+  }
+
+  /// Reads a page whose cursor no replica will get.
+  public static Future<SiteChanges> peek(Database db, ReadSiteChanges request) {
+    return db.withRepeatableRead()
+        .inTransaction(tx -> locate(tx, request.cursor()).compose(log -> read(tx, request, log)));
   }
 
   /// If a crash loses the row, the cursor counts as diverged once it is trimmed, which is safe.
@@ -110,7 +124,7 @@ public final class SiteChangeQuery {
           new SiteChanges(log.state(), List.of(), List.of(), lost, log.end(), log.now(), 0));
     }
     long limit = SiteFeedContract.MAX_KEYS;
-    return Database.run(tx, PAGE, cursor.seq(), KINDS.toArray(String[]::new), limit)
+    return Database.run(tx, NAMED_PAGE, cursor.seq(), KINDS.toArray(String[]::new), limit)
         .map(rows -> toChanges(rows, Set.copyOf(request.buckets()), log));
   }
 

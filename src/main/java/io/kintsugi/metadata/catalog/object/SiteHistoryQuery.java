@@ -80,7 +80,9 @@ final class SiteHistoryQuery {
           if (log.state() == CursorState.DIVERGED) {
             throw KintsugiException.unavailable("The catalog was rebuilt or rolled back");
           }
-          var sql = "SELECT bucket_id, created FROM bucket WHERE name = $1 AND require_bucket($1)";
+          var sql =
+              "SELECT bucket_id, created FROM bucket WHERE name = $1 AND require_bucket($1)"
+                  + " AND NOT is_excluded_bucket(name)";
           return Database.run(tx, sql, request.bucket());
         })
         .compose(rows -> {

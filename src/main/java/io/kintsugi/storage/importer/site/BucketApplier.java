@@ -3,7 +3,6 @@ package io.kintsugi.storage.importer.site;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.SiteBucketContract;
 import io.kintsugi.contract.importer.SiteBucketContract.AppliedBucket;
-import io.kintsugi.contract.importer.SiteBucketContract.ExportSiteBuckets;
 import io.kintsugi.contract.importer.SiteBucketContract.SiteBucket;
 import io.kintsugi.contract.importer.SiteBucketContract.SiteBucketPage;
 import io.kintsugi.core.KeyedSerialExecutor;
@@ -12,7 +11,6 @@ import io.kintsugi.storage.importer.source.ImportFailures;
 import io.vertx.core.Future;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
@@ -60,10 +58,9 @@ final class BucketApplier {
   Future<OpenBucket> open(String name) {
     var open = opened.get(name);
     if (open == null) {
-      var request = new ExportSiteBuckets(List.of(), List.of(name), "");
       Function<SiteBucketPage, Future<OpenBucket>> follow =
           page -> page.buckets().isEmpty() ? remove(name) : update(page.buckets().getFirst());
-      open = bucketChanges.submit(name, () -> replica.client.buckets(request).compose(follow));
+      open = bucketChanges.submit(name, () -> replica.findBucket(name).compose(follow));
       opened.put(name, open);
     }
     return open.andThen(result -> {
@@ -90,11 +87,7 @@ final class BucketApplier {
         .compose(local ->
             local.isEmpty()
                 ? Future.succeededFuture(true)
-                : (local.containsValue(0L)
-                        ? replica.buckets.protect(name)
-                        : Future.succeededFuture())
-                    .compose(_ -> abortLeftovers(name))
-                    .compose(_ -> replica.buckets.removeIfEmpty(name)))
+                : abortLeftovers(name).compose(_ -> replica.buckets.removeIfEmpty(name)))
         .map(removed ->
             new OpenBucket(
                 new AppliedBucket(false, false, false, removed ? null : pending), true, true));

@@ -33,7 +33,9 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.Set;
+import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
@@ -68,6 +70,7 @@ final class ReplicaContext {
   private final KeyedSerialExecutor backlogWrites = new KeyedSerialExecutor();
 
   private final Set<Future<?>> running = new HashSet<>();
+  private final SortedSet<String> absent = new TreeSet<>();
   private List<String> trees = List.of();
 
   ReplicaContext(LeaseTerm term, SourceConnector connector, SiteFollower.Link link) {
@@ -107,6 +110,11 @@ final class ReplicaContext {
     return trees;
   }
 
+  /// Returns the buckets that the invitation names and the primary lacks.
+  List<String> absentBuckets() {
+    return List.copyOf(absent);
+  }
+
   boolean covers(String bucket) {
     return link.source().buckets().isEmpty() || link.source().buckets().contains(bucket);
   }
@@ -126,7 +134,25 @@ final class ReplicaContext {
   Future<SiteBucketPage> listBuckets(String after) {
     return client
         .buckets(new ExportSiteBuckets(List.of(), List.of(), after))
-        .onSuccess(page -> trees = after.isEmpty() ? page.trees() : trees);
+        .onSuccess(page -> {
+          trees = after.isEmpty() ? page.trees() : trees;
+          var last = page.next();
+          recordAbsent(
+              name -> name.compareTo(after) > 0 && (last == null || name.compareTo(last) <= 0),
+              page);
+        });
+  }
+
+  /// Returns a page that has this bucket, or none.
+  Future<SiteBucketPage> findBucket(String name) {
+    return client
+        .buckets(new ExportSiteBuckets(List.of(), List.of(name), ""))
+        .onSuccess(page -> recordAbsent(name::equals, page));
+  }
+
+  private void recordAbsent(Predicate<String> isRequested, SiteBucketPage page) {
+    link.source().buckets().stream().filter(isRequested).forEach(absent::add);
+    page.buckets().forEach(bucket -> absent.remove(bucket.name()));
   }
 
   /// Returns the replicated buckets of both sites, or only those that this one lacks.

@@ -8,10 +8,7 @@ import io.kintsugi.common.journal.StoredPolicyCodec;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
-import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
-import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
-import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.SiteBucketContract;
 import io.kintsugi.contract.importer.SiteBucketContract.AppliedBucket;
@@ -128,17 +125,6 @@ record SiteBuckets(RuntimeEnvironment env, Duration softDelete, boolean identiti
     return env.bus()
         .request(SiteBucketContract.LIST_REPLICA_BUCKETS, new ListReplicaBuckets(name))
         .map(ReplicaBuckets::identities);
-  }
-
-  /// Gives soft delete to an adopted bucket that the primary lacks, which is never applied.
-  Future<?> protect(String name) {
-    var update = UpdateBucket.ofSoftDelete(name, softDelete.toSeconds(), false);
-    return env.bus()
-        .request(CatalogContract.GET_BUCKET, new GetBucket(name))
-        .compose(bucket ->
-            bucket.softDeleteSeconds() < softDelete.toSeconds()
-                ? env.bus().request(CatalogContract.UPDATE_BUCKET, update)
-                : Future.succeededFuture(bucket));
   }
 
   /// Deletes a replica bucket that the primary lacks. Returns false if it still has versions.

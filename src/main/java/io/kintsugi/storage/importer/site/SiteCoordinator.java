@@ -22,10 +22,16 @@ import io.kintsugi.contract.importer.ReplicationContract.PromoteSite;
 import io.kintsugi.contract.importer.ReplicationContract.SiteAction;
 import io.kintsugi.contract.importer.ReplicationContract.SiteAddress;
 import io.kintsugi.contract.importer.ReplicationContract.SiteOptions;
+import io.kintsugi.contract.importer.ReplicationContract.SiteProblem;
 import io.kintsugi.contract.importer.ReplicationContract.SiteProblemCode;
+import io.kintsugi.contract.importer.ReplicationContract.SiteProgress;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRow;
 import io.kintsugi.contract.importer.ReplicationContract.SiteStatus;
+import io.kintsugi.contract.importer.SiteBucketContract;
+import io.kintsugi.contract.importer.SiteBucketContract.ListReplicaBuckets;
+import io.kintsugi.contract.importer.SiteBucketContract.ListSiteNames;
+import io.kintsugi.contract.importer.SiteBucketContract.SiteNames;
 import io.kintsugi.contract.importer.SiteFeedContract;
 import io.kintsugi.contract.importer.SiteFeedContract.CursorState;
 import io.kintsugi.contract.importer.SiteFeedContract.FeedCursor;
@@ -35,6 +41,8 @@ import io.kintsugi.contract.importer.SiteFeedContract.ReadSiteChanges;
 import io.kintsugi.contract.importer.SiteFeedContract.ReplicaReport;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteChanges;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -58,6 +66,9 @@ import org.jspecify.annotations.Nullable;
 /// A accepts or refuses, also after a crash. So at most one site is writable at any time.
 public final class SiteCoordinator {
   private static final Duration CATCH_UP_LIMIT = Duration.ofMinutes(1);
+
+  private static final String REJOIN_ADVICE =
+      " With --rejoin it follows all the same, and sets aside what the other site lacks.";
 
   /// Longer than a gateway caches a revoked key.
   private static final Duration REVOCATION_DELAY = Duration.ofSeconds(2);
@@ -90,7 +101,9 @@ public final class SiteCoordinator {
     bus.handle(
         ReplicationContract.PROMOTE_SITE,
         request ->
-            request.force() ? site.exclusively(this::force) : change(() -> promote(request)));
+            request.accepted().contains(Risk.INCOMPLETE_COPY)
+                ? site.exclusively(() -> force(request))
+                : change(() -> promote(request)));
     bus.handle(
         SiteFeedContract.ACCEPT_HANDOVER,
         request -> site.exclusively(() -> accept(request)).map(new EmptyResponse()));
@@ -119,7 +132,8 @@ public final class SiteCoordinator {
   private SiteRow newRow(SiteRole role, List<String> buckets, SiteOptions options, boolean rejoin) {
     var id = site.row().id().isEmpty() ? UUID.randomUUID().toString() : site.row().id();
     var now = term.clock().instant().truncatedTo(ChronoUnit.MILLIS);
-    return new SiteRow(id, role, buckets, options, null, null, now, rejoin, false, List.of());
+    return new SiteRow(
+        id, role, buckets, List.of(), options, null, null, now, rejoin, false, List.of());
   }
 
   private Future<IssuedInvitation> invite(InviteSite request) {
@@ -128,16 +142,46 @@ public final class SiteCoordinator {
     var old = row.options();
     var options =
         new SiteOptions(old.softDeleteMillis(), old.bytesPerSecond(), request.identities());
-    var next = newRow(PRIMARY, buckets, options, false);
+    // Renewing the key must not send the buckets that a switch has left out.
+    var excluded =
+        buckets.isEmpty() && row.buckets().isEmpty() ? row.excluded() : List.<String>of();
+    var next = newRow(PRIMARY, buckets, options, false).withExcluded(excluded);
     // Without the delay, the former replica could take the place of the new one.
     var delay = row.peerId() == null ? Duration.ZERO : REVOCATION_DELAY;
-    return issueInvitation(next, request.address())
+    SiteInvitation.requireValid(request.address(), buckets);
+    return requireExisting(buckets)
+        .compose(_ -> issueInvitation(next, request.address()))
         .compose(text ->
-            term.timer(delay).compose(_ -> site.save(next)).map(new IssuedInvitation(text)));
+            term.timer(delay)
+                .compose(_ -> site.save(next))
+                .map(new IssuedInvitation(text, excluded)));
+  }
+
+  private Future<?> requireExisting(List<String> buckets) {
+    if (buckets.isEmpty()) {
+      return Future.succeededFuture();
+    }
+    return listNames(buckets)
+        .map(names -> {
+          for (var bucket : buckets) {
+            if (!names.own().contains(bucket)) {
+              var reason =
+                  names.trees().contains(bucket)
+                      ? "it is a tree, and trees are not replicated."
+                      : "this site has no such bucket. Check the name, or create the bucket first.";
+              throw KintsugiException.invalid("Cannot replicate " + bucket + ": " + reason);
+            }
+          }
+          return names;
+        });
+  }
+
+  private Future<SiteNames> listNames(List<String> scope) {
+    return bus.request(SiteBucketContract.LIST_SITE_NAMES, new ListSiteNames(scope));
   }
 
   private Future<String> issueInvitation(SiteRow row, SiteAddress given) {
-    SiteInvitation.requireValid(given, row.buckets());
+    var excluded = row.excluded().stream().limit(SiteInvitation.MAX_EXCLUDED).toList();
     boolean identities = row.options().identities();
     return withOwnCertificate
         .apply(given)
@@ -145,7 +189,8 @@ public final class SiteCoordinator {
             bus.request(SiteAccessContract.ISSUE_SITE_KEY, new IssueSiteKey(row.buckets()))
                 .map(key -> new SourceCredentials(key.accessKey(), key.secretKey(), null))
                 .map(key ->
-                    new SiteInvitation(row.id(), address, region, key, row.buckets(), identities)))
+                    new SiteInvitation(
+                        row.id(), address, region, key, row.buckets(), identities, excluded)))
         .map(SiteInvitation::encode);
   }
 
@@ -156,22 +201,31 @@ public final class SiteCoordinator {
   private Future<Void> join(JoinSite request) {
     var primary = SiteInvitation.parse(request.invitation());
     requireJoinable(site.row(), primary, request);
-    boolean continues = site.row().invitation() != null && !request.rejoin();
-    var probe = new PollChanges(null, 0, new ReplicaReport(null, 0, null));
+    // A bucket that is no longer excluded is older than the cursor, and needs a comparison.
+    boolean continues =
+        site.row().invitation() != null
+            && !request.rejoin()
+            && primary.excludedBuckets().equals(site.secrets().primary().excludedBuckets());
+    long softDeleteMillis = request.options().softDeleteMillis();
+    var probe = new PollChanges(null, 0, new ReplicaReport(null, 0, null, null));
     // The primary remembers the first id that calls, so that is stored before.
     var named =
         site.row().id().isEmpty()
             ? newRow(NONE, List.of(), SiteOptions.DEFAULT, false)
             : site.row();
-    return site.save(named)
+    return requireSameBuckets(primary, request)
+        .compose(_ -> site.save(named))
         .compose(_ -> call(primary, client -> client.changes(probe)))
         .compose(_ -> site.stopFollower())
+        .compose(_ -> site.setSoftDelete(softDeleteMillis, request.accepted()))
         .compose(_ ->
             continues
                 ? Future.succeededFuture()
                 : SiteFollower.reset(term, null, request.rejoin()).mapEmpty())
         .compose(_ -> follow(primary, request.options(), request.rejoin()))
-        .compose(_ -> revokeKey());
+        .compose(_ -> revokeKey())
+        // Covers the buckets that a rejoin has just adopted.
+        .compose(_ -> site.setSoftDelete(softDeleteMillis, AcceptedRisks.NONE));
   }
 
   private static void requireJoinable(SiteRow row, SiteInvitation primary, JoinSite request) {
@@ -189,17 +243,30 @@ public final class SiteCoordinator {
           options.softDeleteMillis() > 0,
           "Cannot rejoin without soft delete, which keeps the versions that only this site has.");
     } else if (row.role() != NONE) {
-      var advice =
-          " With --rejoin it follows all the same, and sets aside what the other site lacks.";
-      require(!row.role().servesFeed(), "Cannot join: this site is a primary." + advice);
+      require(!row.role().servesFeed(), "Cannot join: this site is a primary." + REJOIN_ADVICE);
       if (!primary.siteId().equals(row.peerId())) {
         throw SiteProblemCode.WRONG_PEER.toException(
-            "Cannot join: this site has another primary, or that was reinstalled." + advice);
+            "Cannot join: this site has another primary, or that was reinstalled." + REJOIN_ADVICE);
       }
-      require(
-          primary.buckets().equals(row.buckets()),
-          "Cannot join: this site replicates other buckets than the invitation names." + advice);
     }
+  }
+
+  /// Without a rejoin, a new invitation may differ only by leaving out names that have no bucket
+  /// here.
+  private Future<?> requireSameBuckets(SiteInvitation primary, JoinSite request) {
+    var row = site.row();
+    if (request.rejoin() || row.role() == NONE || primary.buckets().equals(row.buckets())) {
+      return Future.succeededFuture();
+    }
+    var message =
+        "Cannot join: this site replicates other buckets than the invitation names."
+            + REJOIN_ADVICE;
+    require(!primary.buckets().isEmpty() && row.buckets().containsAll(primary.buckets()), message);
+    return bus.request(SiteBucketContract.LIST_REPLICA_BUCKETS, new ListReplicaBuckets(null))
+        .map(replicas -> {
+          require(primary.buckets().containsAll(replicas.identities().keySet()), message);
+          return replicas;
+        });
   }
 
   /// A pause outlasts a new invitation, because it may protect the copy from a damaged primary.
@@ -246,11 +313,25 @@ public final class SiteCoordinator {
     var bucket = request.bucket();
     if (request.decision() != null) {
       require(!pause, "Only `resume` can decide on held deletions.");
+      require(bucket == null, "Decide on held deletions and resume a bucket in separate calls.");
       return site.follower().decide(request.decision()).mapEmpty();
     }
+    if (bucket == null || row.pausedBuckets().contains(bucket)) {
+      return setPaused(row, bucket, pause);
+    }
+    return listNames(List.of(bucket))
+        .compose(names -> {
+          require(
+              !names.replicas().isEmpty(),
+              "Cannot %s bucket %s: this site has no replica of it."
+                  .formatted(request.action().label(), bucket));
+          return setPaused(row, bucket, pause);
+        });
+  }
+
+  private Future<Void> setPaused(SiteRow row, @Nullable String bucket, boolean pause) {
     var paused = new TreeSet<>(row.pausedBuckets());
     if (pause && bucket != null) {
-      require(row.covers(bucket), "Cannot pause bucket " + bucket + ": it is not replicated.");
       paused.add(bucket);
     } else if (!pause) {
       require(bucket == null || !row.paused(), "Cannot resume one bucket while all are paused.");
@@ -272,8 +353,7 @@ public final class SiteCoordinator {
 
   private Future<Void> prepareHandover(SiteRow row, @Nullable SiteAddress address) {
     if (address == null) {
-      throw KintsugiException.invalid(
-          "Cannot promote without the endpoint at which the other site will reach this one. If that site is lost, use --force.");
+      return site.progress().compose(progress -> Future.failedFuture(refuseForce(progress)));
     }
     SiteInvitation.requireValid(address, row.buckets());
     require(
@@ -281,14 +361,31 @@ public final class SiteCoordinator {
         "Cannot promote while replication is paused. Run `kintsugi replication resume` first.");
     var reached =
         site.follower().awaitCaughtUp(CATCH_UP_LIMIT).recover(SiteCoordinator::asConflict);
-    var invitation =
-        reached.compose(_ -> site.stopFollower()).compose(_ -> issueInvitation(row, address));
+    // A bucket that is created after this list is replicated, like any new one on a primary.
+    var next =
+        reached
+            .compose(_ -> site.stopFollower())
+            .compose(_ -> listNames(row.buckets()))
+            .map(names -> row.withExcluded(names.own()));
+    var invitation = next.compose(scoped -> issueInvitation(scoped, address));
     return invitation
         .compose(_ -> readChanges(null))
         .map(end -> new Handover(row.id(), invitation.result(), reached.result(), end.next()))
         .map(handover -> site.encrypt(site.secrets().primary(), handover))
-        .compose(secrets -> site.save(row.withLink(PROMOTING, row.peerId(), secrets)))
+        .compose(secrets -> site.save(next.result().withLink(PROMOTING, row.peerId(), secrets)))
         .onSuccess(_ -> CrashPoint.SITE_PROMOTING.hit());
+  }
+
+  private static KintsugiException refuseForce(SiteProgress progress) {
+    var time = progress.completeUpTo();
+    var missing =
+        time == null
+            ? "any object may be missing"
+            : "writes after " + time.truncatedTo(ChronoUnit.SECONDS) + " may be missing";
+    return Risk.INCOMPLETE_COPY.refusal(
+        "A planned switch needs the endpoint at which the other site will reach this one. Without it, the primary is not asked and stays writable, and "
+            + missing
+            + " here.");
   }
 
   /// Only an explicit refusal makes this site a replica again. After any other failure, the other
@@ -307,7 +404,8 @@ public final class SiteCoordinator {
                     + failure.text());
           }
           return site.save(
-                  row.withLink(REPLICA, row.peerId(), site.encrypt(secrets.primary(), null)))
+                  row.withExcluded(List.of())
+                      .withLink(REPLICA, row.peerId(), site.encrypt(secrets.primary(), null)))
               .compose(_ -> revokeKey())
               .compose(_ -> Future.failedFuture(failure));
         })
@@ -317,20 +415,49 @@ public final class SiteCoordinator {
 
   private Future<Void> becomePrimary(@Nullable String peerId) {
     var next = newRow(PRIMARY, site.row().buckets(), site.row().options(), false);
-    return site.save(next.withLink(PRIMARY, peerId, null))
+    return site.save(next.withExcluded(site.row().excluded()).withLink(PRIMARY, peerId, null))
         .compose(_ -> SiteFollower.reset(term, null, false).otherwiseEmpty().mapEmpty());
   }
 
   /// A promoting site keeps its key and its peer, which may have accepted the handover.
-  private Future<SiteStatus> force() {
-    if (site.row().invitation() == null) {
-      return promote(new PromoteSite(null, false)).compose(_ -> site.status());
+  private Future<SiteStatus> force(PromoteSite request) {
+    if (request.address() != null) {
+      throw KintsugiException.invalid(
+          "A forced promotion does not tell the other site, so it takes no endpoint. Repeat it without one.");
     }
+    if (site.row().invitation() == null) {
+      return promote(request).compose(_ -> site.status());
+    }
+    var excluded = site.secrets().primary().excludedBuckets();
     var peerId = site.row().role() == PROMOTING ? site.row().peerId() : null;
     return site.stopFollower()
         .compose(_ -> peerId == null ? revokeKey() : Future.succeededFuture())
         .compose(_ -> site.progress())
-        .compose(last -> becomePrimary(peerId).map(_ -> site.statusWith(last)));
+        .compose(last ->
+            becomePrimary(peerId).map(_ -> site.statusWith(withoutBuckets(last, excluded))));
+  }
+
+  /// The response to a forced promotion tells the operator what went down with the primary. If that
+  /// had buckets which a switch has left out, this site is no complete copy of it at any time.
+  private static SiteProgress withoutBuckets(SiteProgress last, List<String> excluded) {
+    if (excluded.isEmpty()) {
+      return last;
+    }
+    var time = last.completeUpTo();
+    var message =
+        "These buckets of the former primary were never replicated: %s. The others are %s."
+            .formatted(
+                String.join(", ", excluded),
+                time == null ? "not known to be complete" : "complete up to " + time);
+    var problem = new SiteProblem(SiteProblemCode.INCOMPLETE, message);
+    return new SiteProgress(
+        null,
+        last.backlog(),
+        problem,
+        last.lastContact(),
+        last.comparing(),
+        last.issues(),
+        last.heldBuckets());
   }
 
   private Future<Void> accept(Handover request) {

@@ -23,6 +23,7 @@ import io.kintsugi.contract.importer.SiteFeedContract.CursorState;
 import io.kintsugi.contract.importer.SiteFeedContract.FeedCursor;
 import io.kintsugi.contract.importer.SiteFeedContract.FeedPage;
 import io.kintsugi.contract.importer.SiteFeedContract.PollChanges;
+import io.kintsugi.contract.importer.SiteFeedContract.ReplicaDetails;
 import io.kintsugi.contract.importer.SiteFeedContract.ReplicaReport;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteChanges;
 import io.kintsugi.core.JsonCodec;
@@ -65,6 +66,9 @@ final class SiteFollower {
   private static final Duration MAX_RETRY = Duration.ofSeconds(10);
   private static final Duration PATROL_PAUSE = Duration.ofSeconds(30);
 
+  /// A response that is later than this leaves the backlog unknown.
+  private static final Duration MAX_LATENESS = Duration.ofSeconds(3);
+
   /// Beyond this, comparisons stand in for further keys. Beyond twice as many, the feed waits.
   private static final long MAX_ENTRIES = 500_000;
 
@@ -106,6 +110,10 @@ final class SiteFollower {
   private @Nullable Instant lastContact;
   private Instant probedUpTo = Instant.EPOCH;
   private Future<?> probing = Future.succeededFuture();
+
+  /// When each unanswered call of the feed becomes late.
+  private final List<Long> dueNanos = new ArrayList<>();
+
   private long askedNanos;
   private long behind;
   private int failures;
@@ -120,14 +128,15 @@ final class SiteFollower {
     summaryExpiryNanos = term.nanos();
   }
 
-  /// Forgets all progress. No follower may be running.
+  /// Forgets all progress. No follower may be running. The time stays unknown until the primary has
+  /// listed its buckets, since a cursor says nothing about a bucket that this site lacks.
   ///
   /// @param cursor a position at which both sites were equal, or null to compare them
   /// @param rejoin whether that comparison keeps what the primary lacks
   static Future<?> reset(LeaseTerm term, @Nullable FeedCursor cursor, boolean rejoin) {
-    var upTo = cursor == null ? Instant.EPOCH : term.clock().instant();
     var absence = rejoin ? AbsenceRule.KEEP_LOCKED : AbsenceRule.SPARE;
-    var position = JsonCodec.encodeToString(new Position(cursor, upTo, absence, Patrol.START));
+    var position =
+        JsonCodec.encodeToString(new Position(cursor, Instant.EPOCH, absence, Patrol.START));
     return term.bus()
         .request(SiteBacklogContract.RESET_BACKLOG, new ResetBacklog(position, term.epoch()));
   }
@@ -200,11 +209,15 @@ final class SiteFollower {
     var report =
         new ReplicaReport(
             progress.completeUpTo(),
-            progress.backlog(),
-            problem == null ? null : problem.message());
+            countKnownChanges(),
+            problem == null ? null : problem.message(),
+            new ReplicaDetails(summary.entries(), progress.comparing(), replica.link.identities()));
+    Long due = term.nanos() + wait.plus(MAX_LATENESS).toNanos();
+    dueNanos.add(due);
     return replica
         .client
         .changes(new PollChanges(cursor, wait.toMillis(), report))
+        .andThen(_ -> dueNanos.remove(due))
         .onSuccess(_ -> lastContact = term.clock().instant());
   }
 
@@ -302,7 +315,7 @@ final class SiteFollower {
                   BacklogLane.CHANGED, dirty.bucket(), dirty.key(), at, AbsenceRule.DELETE, null));
     }
     items.removeIf(item -> !item.bucket().isEmpty() && !replica.covers(item.bucket()));
-    // After a handover, the primary may have buckets of its own that are older than the cursor.
+    // The feed does not name a bucket that is older than the cursor of a handover.
     return (state instanceof Connecting
             ? replica.listBucketNames(false)
             : Future.succeededFuture(List.<String>of()))
@@ -373,8 +386,9 @@ final class SiteFollower {
   private Future<Optional<FeedPage>> probe() {
     return refresh(true)
         .compose(found -> {
-          var cursor = Position.of(found.position()).cursor();
-          if (found.entries() > 0 || cursor == null) {
+          var position = Position.of(found.position());
+          var cursor = position.cursor();
+          if (found.entries() > 0 || cursor == null || position.upTo().equals(Instant.EPOCH)) {
             return Future.succeededFuture(Optional.empty());
           }
           return readChanges(cursor, Duration.ZERO)
@@ -413,7 +427,7 @@ final class SiteFollower {
             throw KintsugiException.conflict(
                 "The replica has not caught up: %s changes remain. %s To switch without them, run `promote --force` here and `join --rejoin` on the demoted site, which keeps what was not copied."
                     .formatted(
-                        progress().backlog(),
+                        countKnownChanges(),
                         problem == null ? "Try again later." : problem.message()));
           }
           return term.timer(SHORT_WAIT.dividedBy(2)).compose(_ -> awaitCaughtUp(deadlineNanos));
@@ -427,6 +441,15 @@ final class SiteFollower {
         .onSuccess(_ -> scheduler.retryNow());
   }
 
+  private long countKnownChanges() {
+    return summary.entries() + behind;
+  }
+
+  /// Returns whether the primary would have told this site of further changes.
+  private boolean isInTouch() {
+    return state instanceof Following && dueNanos.stream().allMatch(due -> term.nanos() - due < 0);
+  }
+
   private SiteProgress progress() {
     var upTo = Collections.max(List.of(Position.of(summary.position()).upTo(), probedUpTo));
     upTo = Collections.min(List.of(upTo, Objects.requireNonNullElse(summary.oldest(), upTo)));
@@ -434,18 +457,23 @@ final class SiteFollower {
     HoldDecisions.holds(summary).forEach((bucket, hold) -> held.put(bucket, hold.versions()));
     var issues = new ArrayList<ImportIssue>();
     summary.skipped().forEach(entry -> issues.add(Objects.requireNonNull(entry.issue())));
+    for (var bucket : replica.absentBuckets()) {
+      var message =
+          "The invitation names this bucket, but the primary has none of that name. Create it, or invite and join again without it.";
+      issues.add(new ImportIssue(ImportIssueCode.SETTING, bucket, null, null, message));
+    }
+    for (var note : identities.notes()) {
+      issues.add(new ImportIssue(ImportIssueCode.RIGHTS, "", null, null, note));
+    }
     var problem = ReplicaProblems.find(summary, failure, scheduler.failure(), issues);
     for (var tree : replica.trees()) {
       issues.add(
           new ImportIssue(ImportIssueCode.SETTING, tree, null, null, "Trees are not replicated."));
     }
-    for (var note : identities.notes()) {
-      issues.add(new ImportIssue(ImportIssueCode.RIGHTS, "", null, null, note));
-    }
     boolean known = upTo.isAfter(Instant.EPOCH);
     return new SiteProgress(
         known ? upTo : null,
-        summary.entries() + behind,
+        isInTouch() ? countKnownChanges() : null,
         problem,
         lastContact,
         summary.comparing() || !known,

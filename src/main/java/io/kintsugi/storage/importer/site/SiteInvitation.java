@@ -1,5 +1,6 @@
 package io.kintsugi.storage.importer.site;
 
+import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.importer.ImportContract.ImportSource;
 import io.kintsugi.contract.importer.ImportContract.SourceCredentials;
 import io.kintsugi.contract.importer.ReplicationContract.SiteAddress;
@@ -10,18 +11,23 @@ import java.util.Base64;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// All that a replica needs to follow a primary. Its text is a secret, and comes from a site that
 /// is not trusted.
 ///
 /// @param buckets empty for all
+/// @param excluded the first of the buckets that the primary keeps to itself; null for none
 record SiteInvitation(
     String siteId,
     SiteAddress address,
     String region,
     SourceCredentials credentials,
     List<String> buckets,
-    boolean identities) {
+    boolean identities,
+    @Nullable List<String> excluded) {
+  static final int MAX_EXCLUDED = 100;
+
   private static final String PREFIX = "kintsugi-site-1.";
   private static final int MAX_CHARS = 192 << 10;
   private static final int MAX_CERTIFICATE_CHARS = 32 << 10;
@@ -35,6 +41,11 @@ record SiteInvitation(
 
   SiteInvitation {
     requireValid(address, buckets);
+    require(
+        excluded == null
+            || (excluded.size() <= MAX_EXCLUDED
+                && excluded.stream().allMatch(AccessSyntax::isBucketName)),
+        "The excluded buckets are malformed.");
     require(
         Stream.of(siteId, region, credentials.accessKey(), credentials.secretKey())
                 .allMatch(WORD.asMatchPredicate())
@@ -76,6 +87,10 @@ record SiteInvitation(
     } catch (IllegalArgumentException _) {
       throw KintsugiException.invalid(message);
     }
+  }
+
+  List<String> excludedBuckets() {
+    return excluded == null ? List.of() : excluded;
   }
 
   String encode() {

@@ -8,31 +8,31 @@ import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.importer.ReplicationContract;
 import io.kintsugi.contract.importer.ReplicationContract.GetSite;
 import io.kintsugi.contract.importer.ReplicationContract.SaveSiteRow;
-import io.kintsugi.contract.importer.ReplicationContract.SiteProblem;
 import io.kintsugi.contract.importer.ReplicationContract.SiteProblemCode;
 import io.kintsugi.contract.importer.ReplicationContract.SiteProgress;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRoleChanged;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRow;
 import io.kintsugi.contract.importer.ReplicationContract.SiteStatus;
+import io.kintsugi.contract.importer.SiteBucketContract;
+import io.kintsugi.contract.importer.SiteBucketContract.SetReplicaSoftDelete;
 import io.kintsugi.contract.importer.SiteFeedContract;
 import io.kintsugi.contract.importer.SiteFeedContract.AdmitPeer;
 import io.kintsugi.contract.importer.SiteFeedContract.Handover;
 import io.kintsugi.contract.importer.SiteFeedContract.PeerGrant;
-import io.kintsugi.contract.importer.SiteFeedContract.ReplicaReport;
 import io.kintsugi.contract.metadata.KeyRingContract;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.SecretCipher;
 import io.kintsugi.storage.importer.source.SourceConnector;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -48,7 +48,6 @@ final class SiteSupervisor {
   private static final String PURPOSE = "site";
   private static final Duration RETRY_DELAY = Duration.ofSeconds(5);
   private static final Duration REPORT_SAVE_INTERVAL = Duration.ofMinutes(1);
-  private static final Duration MAX_SILENCE = SiteFeedContract.MAX_WAIT.multipliedBy(4);
 
   /// The encrypted part of a replica's row.
   ///
@@ -67,16 +66,14 @@ final class SiteSupervisor {
   private @Nullable SiteFollower follower;
   private @Nullable SiteRow followedRow;
 
-  private ReplicaReport report = new ReplicaReport(null, 0, null);
-  private @Nullable Instant lastCall;
-  private Instant silentSince;
+  private ReplicaTracker tracker;
   private Instant nextReportSave = Instant.EPOCH;
 
   SiteSupervisor(LeaseTerm term, SourceConnector connector, KeyRing keys) {
     this.term = term;
     this.connector = connector;
     this.keys = keys;
-    silentSince = term.monotonicNow();
+    tracker = new ReplicaTracker(term, null);
   }
 
   /// @param work completes an interrupted change. It is repeated until it succeeds.
@@ -135,7 +132,7 @@ final class SiteSupervisor {
   }
 
   Future<Void> save(SiteRow next) {
-    var complete = next.since().equals(row.since()) ? report.completeUpTo() : null;
+    var complete = next.since().equals(row.since()) ? tracker.completeUpTo() : null;
     var request = new SaveSiteRow(next, row.role(), complete, term.epoch());
     return term.bus()
         .request(ReplicationContract.SAVE_SITE_ROW, request)
@@ -144,9 +141,7 @@ final class SiteSupervisor {
 
   private Future<Void> remember(SiteRow next, @Nullable Instant replicaCompleteUpTo) {
     if (!next.since().equals(row.since())) {
-      report = new ReplicaReport(replicaCompleteUpTo, 0, null);
-      lastCall = null;
-      silentSince = term.monotonicNow();
+      tracker = new ReplicaTracker(term, replicaCompleteUpTo);
       nextReportSave = Instant.EPOCH;
     }
     if (next.role() != row.role()) {
@@ -196,13 +191,30 @@ final class SiteSupervisor {
     return follower == null ? Future.succeededFuture() : follower.stop();
   }
 
+  /// Gives the replica buckets a period of soft delete. See [SetReplicaSoftDelete].
+  Future<Void> setSoftDelete(long millis, AcceptedRisks accepted) {
+    var request =
+        new SetReplicaSoftDelete(
+            millis / 1_000, row.options().softDeleteMillis() / 1_000, accepted);
+    return SequentialFutures.repeat(() ->
+        term.bus()
+            .request(SiteBucketContract.SET_REPLICA_SOFT_DELETE, request)
+            .map(changed -> changed.count() > 0));
+  }
+
+  /// No follower starts before every replica bucket has the row's period of soft delete. That also
+  /// completes or undoes a change of the period that a crash has interrupted.
   private Future<Void> activate() {
     if (row.equals(followedRow)) {
       return Future.succeededFuture();
     }
     return stopFollower()
-        .andThen(_ -> {
-          follower = null;
+        .andThen(_ -> follower = null)
+        .compose(_ ->
+            row.invitation() == null
+                ? Future.<Void>succeededFuture()
+                : setSoftDelete(row.options().softDeleteMillis(), AcceptedRisks.NONE))
+        .onSuccess(_ -> {
           if (row.role() == SiteRole.REPLICA && !row.paused() && term.isHeld()) {
             follower().start();
           }
@@ -236,12 +248,10 @@ final class SiteSupervisor {
     }
     requirePeer(call.peerId());
     if (call.report() != null) {
-      report = call.report();
-      lastCall = term.clock().instant();
-      silentSince = term.monotonicNow();
-      if (report.completeUpTo() != null && silentSince.isAfter(nextReportSave)) {
+      tracker.recordCall(call.report(), call.cursor());
+      if (tracker.completeUpTo() != null && term.monotonicNow().isAfter(nextReportSave)) {
         // After a restart, the lag of a replica that stays away counts from this time.
-        nextReportSave = silentSince.plus(REPORT_SAVE_INTERVAL);
+        nextReportSave = term.monotonicNow().plus(REPORT_SAVE_INTERVAL);
         changes.submit(() ->
             load().compose(_ -> row.role().servesFeed() ? save(row) : Future.succeededFuture()));
       }
@@ -263,37 +273,22 @@ final class SiteSupervisor {
   SiteStatus statusWith(SiteProgress progress) {
     var now = term.clock().instant();
     var lag = Duration.between(requireNonNullElse(progress.completeUpTo(), row.since()), now);
+    var primary = row.invitation() == null ? null : secrets().primary();
+    boolean agreed = primary == null ? !tracker.declinesIdentities() : primary.identities();
     return new SiteStatus(
-        row.withLink(row.role(), row.peerId(), null),
-        row.invitation() == null ? null : secrets().primary().address().endpoint(),
+        row.withLink(row.role(), row.peerId(), null)
+            .withIdentities(row.options().identities() && agreed)
+            .withExcluded(primary == null ? row.excluded() : primary.excludedBuckets()),
+        primary == null ? null : primary.address().endpoint(),
         progress,
         now,
         row.role() == SiteRole.NONE ? 0 : Math.max(0, lag.toMillis()));
   }
 
   Future<SiteProgress> progress() {
-    if (row.invitation() != null) {
-      return follower().status().map(this::withOwnProblem);
-    }
-    SiteProblem problem = null;
-    if (row.role().servesFeed() && row.peerId() == null) {
-      problem = new SiteProblem(SiteProblemCode.UNREACHABLE, "No replica has joined yet.");
-    } else if (row.peerId() != null && term.monotonicNow().isAfter(silentSince.plus(MAX_SILENCE))) {
-      var message = "The replica does not call. Run `kintsugi replication status` there.";
-      problem = new SiteProblem(SiteProblemCode.UNREACHABLE, message);
-    } else if (report.problem() != null) {
-      problem =
-          new SiteProblem(SiteProblemCode.INCOMPLETE, "The replica says: " + report.problem());
-    }
-    return Future.succeededFuture(
-        new SiteProgress(
-            report.completeUpTo(),
-            report.backlog(),
-            problem,
-            lastCall,
-            false,
-            List.of(),
-            Map.of()));
+    return row.invitation() == null
+        ? tracker.progress(row)
+        : follower().status().map(this::withOwnProblem);
   }
 
   private SiteProgress withOwnProblem(SiteProgress progress) {

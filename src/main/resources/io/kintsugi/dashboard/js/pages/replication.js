@@ -38,11 +38,12 @@ const IdentitiesField = ({ site }) => html`
 
 function InviteDialog({ site }) {
   async function invite({ buckets, ...values }) {
-    const { invitation } = await request('POST', '/api/v1/replication/invite', { ...values, buckets: format.list(buckets) });
+    const { invitation, excluded_buckets: excluded } = await request('POST', '/api/v1/replication/invite', { ...values, buckets: format.list(buckets) });
     showDialog(html`
       <${Dialog} title="Invitation" wide>
         <div class="form-body p-3" id="invitation">
           <p>On the other site, choose <strong>Join a primary</strong> and paste this. It is shown only once. Whoever has it can read the replicated data.</p>
+          ${excluded.length > 0 && html`<p>This site's own buckets stay out: ${excluded.join(', ')}. To include them, stop replication and invite again.</p>`}
           <${Copyable} block text=${invitation} />
         </div>
       <//>`);
@@ -51,7 +52,7 @@ function InviteDialog({ site }) {
     <${FormDialog} title="Invite a replica" submitLabel="Create invitation" onSubmit=${invite}>
       ${site.role !== 'none' && html`<p class="full">This revokes the previous invitation. The replica stops until it joins with the new one.</p>`}
       <${AddressFields} />
-      <${Field} name="buckets" label="Buckets" value=${site.buckets.join(', ')} placeholder="All, also future ones" help="Names, separated by commas." />
+      <${Field} name="buckets" label="Buckets" value=${site.buckets.join(', ')} placeholder="All, also future ones" help="Existing buckets, separated by commas." />
       <${IdentitiesField} site=${site} />
     <//>`;
 }
@@ -91,6 +92,7 @@ function ReplicaActions({ site }) {
     <${ConfirmButton} style="btn-default" label="Promote by force" title="Promote without the primary?" confirmName="promote"
       action=${() => promote({ force: true })} done="This site accepts writes">
       ${time ? `This site is complete up to ${time}. Later writes may be missing.` : 'This site is not known to be complete. Any object may be missing.'}
+      ${site.excluded_buckets.length > 0 && ` It lacks the buckets ${site.excluded_buckets.join(', ')}, which are not replicated.`}
       ${' '}The primary is not told, so keep clients away from it until it has rejoined.
     <//>
     <${DialogButton} style="btn-primary" dialog=${html`<${PromoteDialog} />`}>Promote<//>`;
@@ -136,12 +138,13 @@ function SiteReport({ site }) {
         ['Role', html`<${Status} tone=${['primary', 'replica'].includes(site.role) ? 'info' : 'warning'} value=${site.role} /><${Detail}>${ROLES[site.role]}<//>`],
         follows && ['Primary', site.peer_endpoint],
         ['Replica complete up to', site.complete_up_to ? html`${completeUpTo(site)}<${Detail}>${format.duration(site.lag_seconds)} ago<//>` : 'Not known yet'],
-        ['Backlog', html`${format.plural(site.backlog, 'change')}<${Detail}>${site.comparing && 'The sites are still being compared.'}<//>`],
+        ['Backlog', html`${site.backlog == null ? 'Unknown' : format.plural(site.backlog, 'change')}<${Detail}>${site.comparing && 'The sites are still being compared.'}<//>`],
         ['Last contact', html`<${Time} value=${site.last_contact} />`],
         ['Buckets', site.buckets.join(', ') || 'All'],
+        site.excluded_buckets.length > 0 && ['Except', html`${site.excluded_buckets.join(', ')}<${Detail}>They were the primary's own before the switch.<//>`],
         paused.length > 0 && ['Paused buckets', html`<div class="actions">${paused}</div>`],
         ['Users and keys', site.identities ? 'Included' : 'Not included'],
-        ['Never copied', 'Administrators, passwords and tokens'],
+        ['Never copied', 'Administrators, passwords and tokens; trees'],
         follows && ['Soft delete', site.soft_delete],
         follows && ['Bandwidth', site.bytes_per_second ? `At most ${limitText(site)}/s` : 'No limit'],
       ]} />

@@ -72,7 +72,7 @@ class SiteClientTest {
   private static final List<String> SCOPE = List.of("shared");
   private static final Instant TIME = Instant.parse("2020-01-01T00:00:00Z");
   private static final FeedCursor CURSOR = new FeedCursor(5, "proof");
-  private static final ReplicaReport REPORT = new ReplicaReport(null, 0, null);
+  private static final ReplicaReport REPORT = new ReplicaReport(null, 0, null, null);
   private static final PollChanges POLL = new PollChanges(CURSOR, 0, REPORT);
 
   private final S3GatewayFixture gateway = new S3GatewayFixture();
@@ -179,7 +179,7 @@ class SiteClientTest {
   void neitherSiteTrustsTheTimesAndTextsOfTheOther() {
     var future = Instant.parse("2190-01-01T00:00:00Z");
     respond(new SiteChanges(CursorState.VALID, List.of(), List.of(), false, CURSOR, future, 0));
-    var poll = new PollChanges(CURSOR, 0, new ReplicaReport(future, 1, "one\nline"));
+    var poll = new PollChanges(CURSOR, 0, new ReplicaReport(future, 1, "one\nline", null));
 
     assertThat(await(client.changes(poll)).changes().upTo()).isBeforeOrEqualTo(Instant.now());
     assertThat(requests)

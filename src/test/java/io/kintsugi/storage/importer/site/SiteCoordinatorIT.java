@@ -1,5 +1,6 @@
 package io.kintsugi.storage.importer.site;
 
+import static io.kintsugi.contract.catalog.CatalogContract.UPDATE_BUCKET;
 import static io.kintsugi.contract.importer.ReplicationContract.JOIN_SITE;
 import static io.kintsugi.contract.importer.ReplicationContract.PROMOTE_SITE;
 import static io.kintsugi.contract.importer.SiteFeedContract.ACCEPT_HANDOVER;
@@ -12,6 +13,10 @@ import static org.awaitility.Awaitility.await;
 import io.kintsugi.common.verticle.ProcessKeyRings;
 import io.kintsugi.contract.access.SiteAccessContract;
 import io.kintsugi.contract.access.SiteAccessContract.SiteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.importer.ImportContract;
 import io.kintsugi.contract.importer.ImportContract.GetImport;
 import io.kintsugi.contract.importer.ImportContract.ImportPace;
@@ -32,6 +37,8 @@ import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRow;
 import io.kintsugi.contract.importer.ReplicationContract.SiteStatus;
 import io.kintsugi.contract.importer.SiteBucketContract;
+import io.kintsugi.contract.importer.SiteBucketContract.ExportSiteBuckets;
+import io.kintsugi.contract.importer.SiteBucketContract.SiteBucket;
 import io.kintsugi.contract.importer.SiteFeedContract;
 import io.kintsugi.contract.importer.SiteFeedContract.AdmitPeer;
 import io.kintsugi.contract.importer.SiteFeedContract.CursorState;
@@ -40,10 +47,15 @@ import io.kintsugi.contract.importer.SiteFeedContract.FeedPage;
 import io.kintsugi.contract.importer.SiteFeedContract.Handover;
 import io.kintsugi.contract.importer.SiteFeedContract.PollChanges;
 import io.kintsugi.contract.importer.SiteFeedContract.ReadSiteChanges;
+import io.kintsugi.contract.importer.SiteFeedContract.ReadSiteHistories;
+import io.kintsugi.contract.importer.SiteFeedContract.ReplicaDetails;
 import io.kintsugi.contract.importer.SiteFeedContract.ReplicaReport;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteChanges;
 import io.kintsugi.contract.metadata.KeyRingContract;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.KeyRing;
@@ -63,6 +75,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AutoClose;
@@ -75,7 +88,9 @@ class SiteCoordinatorIT {
   private static final SiteAddress HERE = new SiteAddress("https://here:9001", null);
   private static final SourceCredentials KEY = new SourceCredentials("KEY", "top-secret", null);
   private static final FeedCursor PEER_CURSOR = new FeedCursor(1, "proof");
-  private static final PromoteSite PLANNED = new PromoteSite(HERE, false);
+  private static final PromoteSite PLANNED = new PromoteSite(HERE, AcceptedRisks.NONE);
+  private static final PromoteSite FORCED =
+      new PromoteSite(null, AcceptedRisks.of(Risk.INCOMPLETE_COPY));
 
   @AutoClose private final CatalogFixture catalog = new CatalogFixture();
   private final ClusterKey clusterKey = ClusterKey.parse("ab".repeat(32));
@@ -162,16 +177,41 @@ class SiteCoordinatorIT {
   }
 
   private static String invitation(String siteId, SiteAddress address, String... buckets) {
-    return new SiteInvitation(siteId, address, "us-east-1", KEY, List.of(buckets), false).encode();
+    return new SiteInvitation(siteId, address, "us-east-1", KEY, List.of(buckets), false, null)
+        .encode();
   }
 
   private SiteRow join(String invitation) {
-    return catalog.call(JOIN_SITE, new JoinSite(invitation, SiteOptions.DEFAULT, false)).site();
+    return catalog
+        .call(JOIN_SITE, new JoinSite(invitation, SiteOptions.DEFAULT, false, AcceptedRisks.NONE))
+        .site();
+  }
+
+  private JoinSite joinWithDays(long days, boolean rejoin, Risk... accepted) {
+    var options = new SiteOptions(Duration.ofDays(days).toMillis(), 0, false);
+    return new JoinSite(invitation("peer", peer), options, rejoin, AcceptedRisks.of(accepted));
+  }
+
+  private long softDeleteDays(String bucket) {
+    var sql =
+        "SELECT coalesce(soft_delete_seconds, 0) / 86400 FROM bucket WHERE '%s' IN (name, deleted_name)";
+    return catalog.sql(sql.formatted(bucket));
+  }
+
+  private FeedCursor endOfLog() {
+    return catalog.call(READ_SITE_CHANGES, new ReadSiteChanges(null, List.of())).next();
+  }
+
+  private List<String> exportedBuckets() {
+    var page =
+        catalog.call(
+            SiteBucketContract.EXPORT_SITE_BUCKETS,
+            new ExportSiteBuckets(List.of(), List.of(), ""));
+    return page.buckets().stream().map(SiteBucket::name).toList();
   }
 
   private Handover handoverNow(String invitation) {
-    var end = catalog.call(READ_SITE_CHANGES, new ReadSiteChanges(null, List.of())).next();
-    return new Handover("peer", invitation, end, PEER_CURSOR);
+    return new Handover("peer", invitation, endOfLog(), PEER_CURSOR);
   }
 
   /// Takes the steps of a rotation and a retirement, once.
@@ -234,23 +274,159 @@ class SiteCoordinatorIT {
     assertThatThrownBy(() -> join(own)).hasMessageContaining("has issued the invitation");
     assertThatThrownBy(() -> join(own.substring(0, 200))).hasMessageContaining("not a valid");
     assertThatThrownBy(() -> join(invitation("peer", peer))).hasMessageContaining("--rejoin");
-    var report = new ReplicaReport(Instant.parse("2020-01-01T00:00:00Z"), 3, null);
-    catalog.call(ADMIT_PEER, new AdmitPeer("peer", report));
+    var report = new ReplicaReport(Instant.parse("2020-01-01T00:00:00Z"), 3, null, null);
+    catalog.call(ADMIT_PEER, new AdmitPeer("peer", report, null));
     await().until(() -> catalog.sql("SELECT count(replica_complete) FROM site") == 1);
 
     restart();
 
     assertThat(status().progress().completeUpTo()).isEqualTo(report.completeUpTo());
-    assertThat(catalog.expectFailure(ADMIT_PEER, new AdmitPeer("other", report)))
+    assertThat(catalog.expectFailure(ADMIT_PEER, new AdmitPeer("other", report, null)))
         .hasMessageContaining("another replica");
     assertThat(control(SiteAction.STOP).role()).isEqualTo(SiteRole.NONE);
     assertThat(hasKey).isFalse();
   }
 
   @Test
+  void refusesNamesAndOptionsThatWouldHaveNoEffect() {
+    catalog.createBucket("books");
+    var misspelt = new InviteSite(HERE, List.of("books", "fotos"), false);
+    assertThat(catalog.expectFailure(ReplicationContract.INVITE_SITE, misspelt))
+        .hasMessageContainingAll("fotos", "no such bucket");
+    assertThat(hasKey).isFalse();
+
+    join(invitation("peer", peer));
+    for (var action : List.of(SiteAction.PAUSE, SiteAction.RESUME)) {
+      assertThat(
+              catalog.expectFailure(
+                  ReplicationContract.CONTROL_SITE, new ControlSite(action, "books", null)))
+          .hasMessageContaining("no replica of it");
+    }
+    assertThat(catalog.expectFailure(PROMOTE_SITE, new PromoteSite(HERE, FORCED.accepted())))
+        .hasMessageContaining("no endpoint");
+    assertThat(
+            Risk.refusedBy(
+                catalog.expectFailure(PROMOTE_SITE, new PromoteSite(null, AcceptedRisks.NONE))))
+        .isEqualTo(Risk.INCOMPLETE_COPY);
+  }
+
+  @Test
+  void reportsANamedBucketThatThePrimaryLacksUntilTheInvitationDropsIt() {
+    join(invitation("peer", peer, "books", "fotos"));
+    await()
+        .until(() ->
+            String.valueOf(status().progress().problem()).contains("books: The invitation names"));
+
+    assertThat(join(invitation("peer", peer, "fotos")).buckets()).containsExactly("fotos");
+    await()
+        .until(() ->
+            String.valueOf(status().progress().problem()).contains("fotos: The invitation names"));
+    assertThatThrownBy(() -> join(invitation("peer", peer, "books")))
+        .hasMessageContaining("other buckets");
+  }
+
+  @Test
+  void primaryCountsTheChangesThatItsReplicaHasNotRead() {
+    catalog.createBucket("books");
+    catalog.call(ReplicationContract.INVITE_SITE, new InviteSite(HERE, List.of("books"), true));
+    assertThat(status().progress().backlog()).isNull();
+    var report = new ReplicaReport(Instant.now(), 1, null, new ReplicaDetails(1, false, false));
+    catalog.call(ADMIT_PEER, new AdmitPeer("peer", report, endOfLog()));
+
+    catalog.createBucket("other");
+    var session = catalog.openSession();
+    List.of("a", "b").forEach(key -> catalog.put(session, "books", key));
+    catalog.put(session, "other", "c");
+
+    long issued = catalog.sql("SELECT count(*) FROM issued_cursor");
+    assertThat(status().progress().backlog()).isEqualTo(3);
+    assertThat(catalog.sql("SELECT count(*) FROM issued_cursor")).isEqualTo(issued);
+    assertThat(status().site().options().identities()).as("the replica has declined").isFalse();
+    restart();
+    assertThat(status().progress().backlog()).isNull();
+  }
+
+  @Test
+  void pausedReplicaDoesNotKnowItsBacklog() {
+    join(invitation("peer", peer));
+    await().until(() -> Objects.equals(status().progress().backlog(), 0L));
+    control(SiteAction.PAUSE);
+    assertThat(status().progress().backlog()).isNull();
+  }
+
+  @Test
+  void everyReplicaBucketHasThePeriodThatTheSiteReports() {
+    List.of("books", "gone", "long").forEach(catalog::createBucket);
+    catalog.put(catalog.openSession(), "books", "k");
+    // While paused, the follower does not remove the buckets that the scripted primary lacks.
+    catalog.sql(
+        "INSERT INTO site (id, role, options, paused) VALUES ('b', 'none', '%s', true)"
+            .formatted(JsonCodec.encodeToString(SiteOptions.DEFAULT)));
+    catalog.call(JOIN_SITE, joinWithDays(1, true));
+    catalog.createBucket("own");
+    catalog.call(UPDATE_BUCKET, UpdateBucket.ofSoftDelete("long", 90 * 86_400, false));
+    catalog.call(SiteBucketContract.DELETE_REPLICA_BUCKET, new DeleteBucket("gone"));
+    var key = new DeleteKey("k", "null", WritePrecondition.NONE);
+    catalog.call(
+        SiteBucketContract.DELETE_REPLICA_OBJECTS, new DeleteObjects("books", List.of(key)));
+    var buckets = List.of("books", "gone", "long", "own");
+
+    catalog.call(JOIN_SITE, joinWithDays(30, false));
+    assertThat(buckets).map(this::softDeleteDays).containsExactly(30L, 30L, 90L, 0L);
+
+    assertThat(
+            catalog.expectFailure(UPDATE_BUCKET, UpdateBucket.ofSoftDelete("long", 86_400, true)))
+        .hasMessageContaining("at least 30d");
+    assertThat(Risk.refusedBy(catalog.expectFailure(JOIN_SITE, joinWithDays(2, false))))
+        .isEqualTo(Risk.PURGE);
+    assertThat(buckets).map(this::softDeleteDays).containsExactly(30L, 30L, 90L, 0L);
+    catalog.call(JOIN_SITE, joinWithDays(2, false, Risk.PURGE));
+    assertThat(buckets).map(this::softDeleteDays).containsExactly(2L, 2L, 90L, 0L);
+
+    // This is what a crash in the middle of shortening leaves.
+    catalog.sql("UPDATE bucket SET soft_delete_seconds = 60 WHERE name = 'books'");
+    restart();
+    await().until(() -> softDeleteDays("books") == 2);
+  }
+
+  @Test
+  void plannedSwitchLeavesOutTheBucketsOfTheNewPrimary() {
+    join(invitation("peer", peer));
+    catalog.createBucket("own");
+    peerRole = SiteRole.DEMOTED;
+    assertThat(catalog.call(PROMOTE_SITE, PLANNED).site().excluded()).containsExactly("own");
+    var cursor = endOfLog();
+    catalog.createBucket("new");
+    var session = catalog.openSession();
+    catalog.put(session, "own", "k");
+
+    assertThat(exportedBuckets()).containsExactly("new");
+    var changes = catalog.call(READ_SITE_CHANGES, new ReadSiteChanges(cursor, List.of()));
+    assertThat(changes.keys()).isEmpty();
+    assertThat(changes.buckets()).hasSize(1);
+    var histories = new ReadSiteHistories("own", List.of(), "", null);
+    assertThat(catalog.call(SiteFeedContract.READ_SITE_HISTORIES, histories).histories()).isEmpty();
+
+    assertThat(SiteInvitation.parse(invite(HERE)).excluded()).containsExactly("own");
+    catalog.call(ADMIT_PEER, new AdmitPeer("peer", new ReplicaReport(null, 0, null, null), null));
+    control(SiteAction.DEMOTE);
+    catalog.put(session, "own", "while-demoted");
+    var back =
+        new SiteInvitation("peer", peer, "us-east-1", KEY, List.of(), false, List.of("theirs"));
+    catalog.call(ACCEPT_HANDOVER, handoverNow(back.encode()));
+    catalog.put(session, "own", "as-replica");
+    assertThat(status().site().excluded()).containsExactly("theirs");
+
+    await().until(() -> status().progress().completeUpTo() != null);
+    var forced = catalog.call(PROMOTE_SITE, FORCED).progress();
+    assertThat(forced.completeUpTo()).isNull();
+    assertThat(forced.problem()).asString().contains("never replicated: theirs", "complete up to");
+  }
+
+  @Test
   void onlyADemotedSiteWhoseWritesAreCopiedAcceptsAHandover() {
     invite(HERE);
-    catalog.call(ADMIT_PEER, new AdmitPeer("peer", new ReplicaReport(null, 0, null)));
+    catalog.call(ADMIT_PEER, new AdmitPeer("peer", new ReplicaReport(null, 0, null, null), null));
     var useless = invitation("peer", new SiteAddress("https://127.0.0.1:1", "BEGIN CERTIFICATE"));
     var early = handoverNow(useless);
     assertThat(catalog.expectFailure(ACCEPT_HANDOVER, early)).hasMessageContaining("not demoted");
@@ -269,8 +445,7 @@ class SiteCoordinatorIT {
     assertThat(hasKey).as("the peer may have to repeat its request").isTrue();
     assertThat(catalog.expectFailure(ACCEPT_HANDOVER, handoverNow(invitation("peer", peer))))
         .hasMessageContaining("not demoted");
-    assertThat(catalog.call(PROMOTE_SITE, new PromoteSite(null, true)).site().role())
-        .isEqualTo(SiteRole.PRIMARY);
+    assertThat(catalog.call(PROMOTE_SITE, FORCED).site().role()).isEqualTo(SiteRole.PRIMARY);
     assertThat(hasKey).isFalse();
   }
 

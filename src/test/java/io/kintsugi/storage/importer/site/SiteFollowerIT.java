@@ -83,6 +83,7 @@ class SiteFollowerIT {
   private final List<String> downloads = new CopyOnWriteArrayList<>();
   private CursorState nextState = CursorState.VALID;
   private long identityChanges;
+  private boolean silent;
   private final LeaseTerm term = acquireLease();
   private final SiteFollower follower = connect();
 
@@ -123,6 +124,9 @@ class SiteFollowerIT {
 
   /// The download of a key that starts with `slow` never ends.
   private void serve(HttpServerRequest request) {
+    if (silent) {
+      return;
+    }
     if (Objects.requireNonNull(request.path()).startsWith("/" + BUCKET)) {
       downloads.add(request.path());
       if (!Objects.requireNonNull(request.path()).contains("/slow")) {
@@ -326,13 +330,13 @@ class SiteFollowerIT {
     change(() -> write("x", 1));
     awaitStatus(status -> String.valueOf(status.problem()).contains("--confirm-deletions"));
     lose("a", CursorState.VALID);
-    awaitStatus(status -> status.backlog() == 2);
+    awaitStatus(status -> Objects.equals(status.backlog(), 2L));
     lose("b", CursorState.VALID);
-    awaitStatus(status -> status.backlog() == 3);
+    awaitStatus(status -> Objects.equals(status.backlog(), 3L));
     assertKeys("abcdefghijkl");
 
     onLoop(() -> follower.decide(new HoldDecision(BUCKET, true, 1)).map(true));
-    awaitStatus(status -> status.backlog() == 2);
+    awaitStatus(status -> Objects.equals(status.backlog(), 2L));
     assertKeys("bcdefghijkl");
     lose("x", CursorState.VALID);
     assertCaughtUp("cdefghijkl", 0);
@@ -362,6 +366,29 @@ class SiteFollowerIT {
   }
 
   @Test
+  void claimsNoTimeAfterAHandoverUntilItHasComparedTheBucketsThatItLacks() {
+    onLoop(follower::stop);
+    onLoop(() -> SiteFollower.reset(term, START, false).map(true));
+    catalog.sql("DELETE FROM site_bucket");
+    var next = connect();
+    assertThat(onLoop(next::status).completeUpTo()).isNull();
+
+    change(next::start);
+    var status =
+        Awaitility.await().until(() -> onLoop(next::status), each -> each.problem() != null);
+    onLoop(next::stop);
+
+    assertThat(status.completeUpTo()).isNull();
+  }
+
+  @Test
+  void backlogIsUnknownWhileThePrimaryDoesNotRespond() {
+    awaitStatus(status -> Objects.equals(status.backlog(), 0L));
+    change(() -> silent = true);
+    awaitStatus(status -> status.backlog() == null);
+  }
+
+  @Test
   void skippedKeyCountsAsLagAndPreventsTheSwitch() {
     change(() -> {
       primary.put("a", new SiteHistory("a", List.of(), true));
@@ -369,7 +396,7 @@ class SiteFollowerIT {
     });
     var written = Instant.now();
 
-    var status = awaitStatus(each -> each.problem() != null && each.backlog() == 1);
+    var status = awaitStatus(each -> each.problem() != null && Objects.equals(each.backlog(), 1L));
 
     assertThat(status.completeUpTo()).isBefore(written);
     assertThatThrownBy(() -> onLoop(() -> follower.awaitCaughtUp(Duration.ZERO)))

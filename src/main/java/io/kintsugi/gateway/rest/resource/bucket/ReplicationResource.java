@@ -18,6 +18,8 @@ import io.kintsugi.contract.importer.ReplicationContract.SiteAction;
 import io.kintsugi.contract.importer.ReplicationContract.SiteAddress;
 import io.kintsugi.contract.importer.ReplicationContract.SiteOptions;
 import io.kintsugi.contract.importer.ReplicationContract.SiteStatus;
+import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
@@ -89,7 +91,9 @@ public record ReplicationResource(MessageBus bus) {
             new InviteSite(
                 readAddress(body), body.textsOrEmpty("buckets"), body.isSet("identities")));
     return bus.request(ReplicationContract.INVITE_SITE, invite)
-        .map(issued -> JsonObject.of("invitation", issued.invitation()));
+        .map(issued ->
+            JsonObject.of(
+                "invitation", issued.invitation(), "excluded_buckets", issued.excluded()));
   }
 
   private static SiteAddress readAddress(JsonFieldReader body) {
@@ -99,12 +103,14 @@ public record ReplicationResource(MessageBus bus) {
 
   private Future<JsonObject> join(RestRequest request) {
     return bus.request(ReplicationContract.GET_SITE_STATUS, new GetSite())
-        .map(status -> request.body(body -> readJoin(body, status.site().options())))
+        .map(status ->
+            request.body(body -> readJoin(body, status.site().options(), request.acceptedRisks())))
         .compose(join -> call(ReplicationContract.JOIN_SITE, join));
   }
 
   /// Omitted values stay as they are, so that a new invitation does not shorten soft delete.
-  private static JoinSite readJoin(JsonFieldReader body, SiteOptions present) {
+  private static JoinSite readJoin(
+      JsonFieldReader body, SiteOptions present, AcceptedRisks accepted) {
     var seconds = DurationFormat.parsePeriodSeconds(body.textOrEmpty("soft_delete"));
     if (seconds.isEmpty() && body.has("soft_delete")) {
       body.reject("soft_delete", DurationFormat.PERIOD_HINT);
@@ -112,14 +118,17 @@ public record ReplicationResource(MessageBus bus) {
     long millis = seconds.isEmpty() ? present.softDeleteMillis() : seconds.getAsLong() * 1_000;
     long limit = requireNonNullElse(body.sizeBytes("bytes_per_second"), present.bytesPerSecond());
     var options = new SiteOptions(millis, limit, body.isSet("identities"));
-    return new JoinSite(body.requiredText("invitation").strip(), options, body.isSet("rejoin"));
+    return new JoinSite(
+        body.requiredText("invitation").strip(), options, body.isSet("rejoin"), accepted);
   }
 
   private Future<JsonObject> promote(RestRequest request) {
     return call(
         ReplicationContract.PROMOTE_SITE,
         request.body(body ->
-            new PromoteSite(body.has("endpoint") ? readAddress(body) : null, body.isSet("force"))));
+            new PromoteSite(
+                body.has("endpoint") || body.has("ca_certificates") ? readAddress(body) : null,
+                request.acceptedRisks().withIf(body.isSet("force"), Risk.INCOMPLETE_COPY))));
   }
 
   private Future<JsonObject> control(SiteAction action, RestRequest request) {
@@ -172,6 +181,7 @@ public record ReplicationResource(MessageBus bus) {
         .put("peer_id", site.peerId())
         .put("peer_endpoint", status.peerEndpoint())
         .put("buckets", site.buckets())
+        .put("excluded_buckets", site.excluded())
         .put("identities", site.options().identities())
         .put("soft_delete", softDelete)
         .put("bytes_per_second", site.options().bytesPerSecond())

@@ -3,6 +3,7 @@ package io.kintsugi.tool.cli.command.bucket;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.common.units.DurationFormat;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.output.TaskPoller;
@@ -53,6 +54,12 @@ public final class ReplicationCommand extends Subcommand {
       buckets.forEach(body.putArray("buckets")::add);
     }
     var data = api().post(PATH + "/invite", body);
+    if (!data.path("excluded_buckets").isEmpty()) {
+      err()
+          .printf(
+              "This site's own buckets stay out: %s. To include them, run `kintsugi replication stop` and invite again.%n",
+              ValueFormat.join(data.path("excluded_buckets")));
+    }
     err().println("Keep the invitation secret. Pass it to `kintsugi replication join`.");
     return printMessage(data, data.path("invitation").asText());
   }
@@ -91,7 +98,10 @@ public final class ReplicationCommand extends Subcommand {
   int status(
       @Option(names = "--wait", description = "Waits until the replica has all earlier writes.")
           boolean wait,
-      @Option(names = "--timeout", paramLabel = "DURATION", description = "Limits the wait.")
+      @Option(
+              names = "--timeout",
+              paramLabel = "DURATION",
+              description = "Waits, but at most this long.")
           @Nullable String timeout) {
     long timeoutMillis =
         timeout == null
@@ -101,7 +111,7 @@ public final class ReplicationCommand extends Subcommand {
     var site = api().get(PATH);
     var start = readTime(site, "now");
     var shownProblem = "";
-    while (wait && readTime(site, "complete_up_to").isBefore(start)) {
+    while ((wait || timeout != null) && readTime(site, "complete_up_to").isBefore(start)) {
       if (site.path("role").asText().equals("none")
           || start.until(readTime(site, "now")).toMillis() >= timeoutMillis) {
         print(site);
@@ -141,17 +151,19 @@ public final class ReplicationCommand extends Subcommand {
       @Option(names = "--force", description = "Does without the primary and its latest writes.")
           boolean force) {
     var site = api().post(PATH + "/promote", toAddress(endpoint, caFile).put("force", force));
-    if (!force) {
+    if (!force && !root().acceptedRisks().contains(Risk.INCOMPLETE_COPY)) {
       return print(site);
     }
+    boolean incomplete = site.at("/problem/code").asText().equals("incomplete");
+    var lacking = incomplete ? site.at("/problem/message").asText() : "";
     var extent =
         site.hasNonNull("complete_up_to")
-            ? "It is complete up to " + site.path("complete_up_to").asText()
-            : "It is not known to be complete up to any time";
+            ? "It is complete up to " + site.path("complete_up_to").asText() + "."
+            : ("It is not known to be complete up to any time. " + lacking).strip();
     return printMessage(
         site,
         """
-        This site accepts writes now. %s.
+        This site accepts writes now. %s
         Keep clients away from the former primary. When it is back, run `kintsugi replication
         invite` here and `kintsugi replication join --rejoin` there.\
         """
@@ -196,15 +208,19 @@ public final class ReplicationCommand extends Subcommand {
     printLine("Primary", site.path("peer_endpoint").asText(""));
     var buckets = site.path("buckets");
     printLine("Buckets", buckets.isEmpty() ? "all" : ValueFormat.join(buckets));
+    printLine("Except", ValueFormat.join(site.path("excluded_buckets")));
     printLine("Identities", site.path("identities").asBoolean() ? "included" : "not included");
-    printLine("Never copied", "administrators, passwords and tokens");
+    printLine("Never copied", "administrators, passwords and tokens; trees");
     printLine("Soft delete", role.equals("replica") ? site.path("soft_delete").asText() : "");
     var lag = DurationFormat.format(1_000 * site.path("lag_seconds").asLong());
     var completeUpTo = readTime(site, "complete_up_to").truncatedTo(ChronoUnit.SECONDS);
     printLine(
         "Complete up to",
         site.hasNonNull("complete_up_to") ? completeUpTo + " (" + lag + " ago)" : "not known yet");
-    var backlog = UnitFormat.count(site.path("backlog").asLong(), "change");
+    var backlog =
+        site.hasNonNull("backlog")
+            ? UnitFormat.count(site.path("backlog").asLong(), "change")
+            : "unknown";
     printLine("Backlog", backlog + (site.path("comparing").asBoolean() ? ", still comparing" : ""));
     printLine("Paused buckets", ValueFormat.join(site.path("paused_buckets")));
     printLine("Problem", site.at("/problem/message").asText(""));

@@ -17,6 +17,8 @@ import io.kintsugi.contract.importer.ReplicationContract.SiteProblemCode;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
 import io.kintsugi.contract.importer.ReplicationContract.SiteStatus;
 import io.kintsugi.contract.importer.ReplicationContract.StoredSite;
+import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.gateway.rest.RestFixture;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
@@ -44,7 +46,7 @@ class ReplicationResourceTest extends RestFixture {
     var joined = call("POST", "/join", "{\"invitation\": \"s3cret\\n\", \"rejoin\": true}");
 
     assertThat(stubs.lastRequest(ReplicationContract.JOIN_SITE))
-        .isEqualTo(new JoinSite("s3cret", SiteOptions.DEFAULT, true));
+        .isEqualTo(new JoinSite("s3cret", SiteOptions.DEFAULT, true, AcceptedRisks.NONE));
     assertThat(joined.encode()).contains("{rejoin=true}").doesNotContain("s3cret");
     var refused =
         client.call("POST", PATH + "/join", "{\"invitation\": \"x\", \"soft_delete\": \"0s\"}");
@@ -53,7 +55,7 @@ class ReplicationResourceTest extends RestFixture {
 
   @Test
   void changesReachTheImportService() {
-    stubs.stub(ReplicationContract.INVITE_SITE, _ -> new IssuedInvitation("s3cret"));
+    stubs.stub(ReplicationContract.INVITE_SITE, _ -> new IssuedInvitation("s3cret", List.of()));
     stubs.stub(ReplicationContract.PROMOTE_SITE, _ -> STATUS);
     stubs.stub(ReplicationContract.CONTROL_SITE, _ -> STATUS);
 
@@ -61,7 +63,7 @@ class ReplicationResourceTest extends RestFixture {
     assertThat(invited.getString("replication_change")).isEqualTo("{endpoint=https://a, bucket=b}");
     call("POST", "/promote", "{\"force\": true, \"endpoint\": null}");
     assertThat(stubs.lastRequest(ReplicationContract.PROMOTE_SITE))
-        .isEqualTo(new PromoteSite(null, true));
+        .isEqualTo(new PromoteSite(null, AcceptedRisks.of(Risk.INCOMPLETE_COPY)));
     for (var action : List.of("demote", "pause", "resume", "stop")) {
       call("POST", "/" + action, null);
       assertThat(stubs.lastRequest(ReplicationContract.CONTROL_SITE).action().label())

@@ -1,0 +1,107 @@
+package io.kintsugi.storage.importer.site;
+
+import io.kintsugi.contract.importer.ReplicationContract.SiteProblem;
+import io.kintsugi.contract.importer.ReplicationContract.SiteProblemCode;
+import io.kintsugi.contract.importer.ReplicationContract.SiteProgress;
+import io.kintsugi.contract.importer.ReplicationContract.SiteRow;
+import io.kintsugi.contract.importer.SiteFeedContract;
+import io.kintsugi.contract.importer.SiteFeedContract.CursorState;
+import io.kintsugi.contract.importer.SiteFeedContract.FeedCursor;
+import io.kintsugi.contract.importer.SiteFeedContract.ReadSiteChanges;
+import io.kintsugi.contract.importer.SiteFeedContract.ReplicaReport;
+import io.kintsugi.contract.importer.SiteFeedContract.SiteChanges;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// What a primary knows about the replica of one link.
+///
+/// The replica reports only the changes that it has read. The primary adds those that its log has
+/// after the replica's cursor, so the backlog also grows while the replica is paused or away.
+final class ReplicaTracker {
+  private static final Duration MAX_SILENCE = SiteFeedContract.MAX_WAIT.multipliedBy(4);
+  private static final long COUNT_TIMEOUT_MILLIS = 2_000;
+
+  private final RuntimeEnvironment env;
+  private ReplicaReport report;
+  private @Nullable FeedCursor cursor;
+  private @Nullable Instant lastCall;
+  private Instant silentSince;
+
+  /// @param completeUpTo the last stored time that the replica has reported
+  ReplicaTracker(RuntimeEnvironment env, @Nullable Instant completeUpTo) {
+    this.env = env;
+    report = new ReplicaReport(completeUpTo, 0, null, null);
+    silentSince = env.monotonicNow();
+  }
+
+  void recordCall(ReplicaReport next, @Nullable FeedCursor at) {
+    report = next;
+    cursor = at;
+    lastCall = env.clock().instant();
+    silentSince = env.monotonicNow();
+  }
+
+  @Nullable Instant completeUpTo() {
+    return report.completeUpTo();
+  }
+
+  /// Returns whether the replica has said that it does not copy identities.
+  boolean declinesIdentities() {
+    return report.details() != null && !report.details().identities();
+  }
+
+  Future<SiteProgress> progress(SiteRow row) {
+    if (!row.role().servesFeed()) {
+      return Future.succeededFuture(toProgress(report, 0L, null));
+    }
+    var known = report;
+    var problem = findProblem(row);
+    if (cursor == null) {
+      return Future.succeededFuture(toProgress(known, null, problem));
+    }
+    var request = new ReadSiteChanges(cursor, row.buckets());
+    return env.bus()
+        .request(SiteFeedContract.PEEK_SITE_CHANGES, request, COUNT_TIMEOUT_MILLIS)
+        .map(unread -> toProgress(known, countBacklog(known, unread), problem))
+        .otherwise(_ -> toProgress(known, null, problem));
+  }
+
+  /// Beyond one page, only the number of log entries is known, of which some need no copy. That
+  /// will do while the replica works them off, but a replica that is away may lack none of them.
+  private @Nullable Long countBacklog(ReplicaReport known, SiteChanges unread) {
+    if (unread.state() != CursorState.VALID || (unread.behind() > 0 && isSilent())) {
+      return null;
+    }
+    long queued = known.details() == null ? known.backlog() : known.details().queued();
+    return queued + unread.keys().size() + unread.buckets().size() + unread.behind();
+  }
+
+  private boolean isSilent() {
+    return env.monotonicNow().isAfter(silentSince.plus(MAX_SILENCE));
+  }
+
+  private @Nullable SiteProblem findProblem(SiteRow row) {
+    if (row.peerId() == null) {
+      return new SiteProblem(SiteProblemCode.UNREACHABLE, "No replica has joined yet.");
+    }
+    if (isSilent()) {
+      var message = "The replica does not call. Run `kintsugi replication status` there.";
+      return new SiteProblem(SiteProblemCode.UNREACHABLE, message);
+    }
+    return report.problem() == null
+        ? null
+        : new SiteProblem(SiteProblemCode.INCOMPLETE, "The replica says: " + report.problem());
+  }
+
+  private SiteProgress toProgress(
+      ReplicaReport known, @Nullable Long backlog, @Nullable SiteProblem problem) {
+    boolean comparing = known.details() != null && known.details().comparing();
+    return new SiteProgress(
+        known.completeUpTo(), backlog, problem, lastCall, comparing, List.of(), Map.of());
+  }
+}
