@@ -301,6 +301,7 @@ components:
         may_configure: {type: boolean, description: Whether the caller may change some setting}
         versioning: {type: [string, "null"], description: "Enabled, Suspended, or null if never set"}
         soft_delete_seconds: {type: integer, description: 0 if soft delete is off}
+        retains_versions: {type: boolean, description: "Whether deleted versions are retained, also without soft delete"}
         object_lock: {type: boolean}
       required: [actions, prefixes, may_configure, versioning, object_lock]
       additionalProperties: false

@@ -186,7 +186,6 @@ public final class CatalogImportContract {
   /// @param importedId null unless the version was imported
   /// @param state the digest of the current tags and lock
   /// @param locked whether Object Lock protects it
-  /// @param visible null from a node of an earlier release
   public record LocalVersion(
       String key,
       String versionId,
@@ -198,10 +197,10 @@ public final class CatalogImportContract {
       String importedState,
       String state,
       boolean locked,
-      @Nullable VisibleVersion visible) {
+      VisibleVersion visible) {
     /// Returns the version as if it had been imported from a source, and not changed since.
     public LocalVersion asCopyFrom(String sourceId) {
-      var id = Objects.requireNonNull(visible).id();
+      var id = visible.id();
       return new LocalVersion(
           key, versionId, sizeBytes, etag, modified, id, sourceId, state, state, locked, visible);
     }

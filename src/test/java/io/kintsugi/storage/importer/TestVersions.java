@@ -16,7 +16,17 @@ public final class TestVersions {
 
   public static LocalVersion copyOf(SourceVersion v, String source) {
     return new LocalVersion(
-        v.key(), "x" + v.id(), 0, v.etag(), v.modified(), v.id(), source, "", "", false, null);
+        v.key(),
+        "x" + v.id(),
+        0,
+        v.etag(),
+        v.modified(),
+        v.id(),
+        source,
+        "",
+        "",
+        false,
+        new VisibleVersion(v.id(), v.etag(), "", false));
   }
 
   public static LocalVersion originalOf(SourceVersion v) {

@@ -4,7 +4,6 @@ import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteResult;
 import io.kintsugi.contract.model.object.ImportAttributes;
-/// What the transfers from one source share: the lease, the bandwidth limit and a way to stop them.
 import io.kintsugi.core.ByteRateLimiter;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
@@ -16,6 +15,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Supplier;
 
+/// What the transfers from one source share: the lease, the bandwidth limit and a way to stop them.
 public abstract class CopyContext {
   private final LeaseTerm term;
   private final String sourceId;

@@ -7,7 +7,6 @@ import io.kintsugi.storage.importer.source.SourceVersion;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.random.RandomGenerator;
 
 /// A uniform sample of the copies that the source has listed, to notice a loss that is still going
@@ -40,7 +39,7 @@ final class CopySample {
             SIZE,
             copy ->
                 source
-                    .isDeleted(copy.key(), Objects.requireNonNull(SourceVersion.idOf(copy)))
+                    .isDeleted(copy.key(), SourceVersion.idOf(copy))
                     .otherwise(true)
                     .onSuccess(missing -> gone[0] += missing ? 1 : 0))
         .map(_ -> gone[0] >= SIZE / 4);

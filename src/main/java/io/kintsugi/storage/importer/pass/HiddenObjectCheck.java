@@ -2,16 +2,16 @@ package io.kintsugi.storage.importer.pass;
 
 import io.kintsugi.contract.importer.CatalogImportContract.HiddenKeys;
 import io.kintsugi.contract.importer.ImportContract.ListingGaps;
-/// Decides whether an import from MinIO may have left out objects that are served but not listed.
-///
-/// No S3 request finds them, so the operator must search after the last write. A write that a pass
-/// has seen shows that the writers had not stopped.
 import io.kintsugi.core.Pure;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import org.jspecify.annotations.Nullable;
 
+/// Decides whether an import from MinIO may have left out objects that are served but not listed.
+///
+/// No S3 request finds them, so the operator must search after the last write. A write that a pass
+/// has seen shows that the writers had not stopped.
 @Pure
 final class HiddenObjectCheck {
   /// Writes of hidden objects leave no trace in a listing, so only a recent search can start a

@@ -3,10 +3,10 @@ package io.kintsugi.storage.importer.pass;
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.core.Pure;
 import io.kintsugi.storage.importer.copy.Removal;
-/// The removals of an import. A listing cannot tell a deletion from a loss, so each is retained.
-/// What a client has written or changed here is never removed.
 import io.kintsugi.storage.importer.copy.RemovalRules;
 
+/// The removals of an import. A listing cannot tell a deletion from a loss, so each is retained.
+/// What a client has written or changed here is never removed.
 @Pure
 record ImportRules() implements RemovalRules {
   @Override

@@ -99,7 +99,7 @@ final class BacklogScheduler {
 
   void wake() {
     woken = true;
-    if (scheduled || replica.pass.isStopped()) {
+    if (scheduled || replica.copy.isStopped()) {
       return;
     }
     scheduled = true;
@@ -240,7 +240,7 @@ final class BacklogScheduler {
   }
 
   private void recordFailure(KintsugiException error) {
-    if (failure() == null && !replica.pass.isStopped()) {
+    if (failure() == null && !replica.copy.isStopped()) {
       LOG.warn(
           "Replication cannot copy error=\"{}\"",
           UntrustedText.sanitize(error.text()),

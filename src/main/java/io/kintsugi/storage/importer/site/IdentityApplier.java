@@ -44,7 +44,7 @@ final class IdentityApplier {
     return replica
         .client
         .identities()
-        .compose(set -> replica.pass.request(SiteAccessContract.APPLY_IDENTITIES, set))
+        .compose(set -> replica.copy.request(SiteAccessContract.APPLY_IDENTITIES, set))
         .onSuccess(applied -> {
           notes = applied.notes();
           paidUntil = from.plus(IDENTITY_COST.multipliedBy(applied.changes()));

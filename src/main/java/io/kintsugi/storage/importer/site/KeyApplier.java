@@ -139,7 +139,7 @@ final class KeyApplier {
     var source = new SourceBucket(replica.term, replica.downloads.within(name));
     source.configure(open.versioned(), applied.locks());
     return new BucketContext(
-        replica.pass,
+        replica.copy,
         name,
         source,
         applied.encrypts(),

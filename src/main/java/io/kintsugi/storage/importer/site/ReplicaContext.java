@@ -59,7 +59,7 @@ final class ReplicaContext {
 
   final LeaseTerm term;
   final SiteFollower.Link link;
-  final CopyContext pass;
+  final CopyContext copy;
   final SiteClient client;
   final SiteBuckets buckets;
 
@@ -76,7 +76,7 @@ final class ReplicaContext {
   ReplicaContext(LeaseTerm term, SourceConnector connector, SiteFollower.Link link) {
     this.term = term;
     this.link = link;
-    pass = new ReplicaCopyContext(term, link.bytesPerSecond());
+    copy = new ReplicaCopyContext(term, link.bytesPerSecond());
     downloads = connector.openServer(link.source(), link.credentials());
     var feed = connector.openServer(link.source(), link.credentials());
     client = new SiteClient(term, feed, link.siteId(), link.peerId());
@@ -88,7 +88,7 @@ final class ReplicaContext {
     var started =
         Future.succeededFuture()
             .compose(_ -> {
-              pass.requireActive();
+              copy.requireActive();
               return work.get();
             });
     running.add(started);
@@ -96,7 +96,7 @@ final class ReplicaContext {
   }
 
   Future<Void> stop() {
-    pass.stop();
+    copy.stop();
     client.close();
     downloads.close();
     return Future.join(List.copyOf(running)).<Void>mapEmpty().otherwiseEmpty();
@@ -120,7 +120,7 @@ final class ReplicaContext {
   }
 
   <Q extends Record, A extends Record> Future<A> write(RpcMethod<Q, A> method, Q request) {
-    return backlogWrites.submit(() -> run(() -> pass.request(method, request)));
+    return backlogWrites.submit(() -> run(() -> copy.request(method, request)));
   }
 
   Future<KeyPage> add(List<BacklogItem> items) {
@@ -194,7 +194,7 @@ final class ReplicaContext {
         .histories(new ReadSiteHistories(bucket, List.of(), after, cursor))
         .compose(page -> {
           var through = page.more() ? page.histories().getLast().key() : null;
-          return pass.request(
+          return copy.request(
                   CatalogImportContract.LIST_KEYS, new ListKeys(bucket, after, through, max))
               .compose(local -> {
                 var keys = new TreeSet<String>(Utf8Order::compare);
@@ -208,7 +208,7 @@ final class ReplicaContext {
 
   private Future<ComparedKeys> pair(
       String bucket, List<String> keys, SiteHistories page, boolean more) {
-    return pass.request(CatalogImportContract.GET_KEY_HISTORIES, new GetKeyHistories(bucket, keys))
+    return copy.request(CatalogImportContract.GET_KEY_HISTORIES, new GetKeyHistories(bucket, keys))
         .compose(found -> {
           if (found.tooMany() && keys.size() > 1) {
             return pair(bucket, keys.subList(0, keys.size() / 2), page, true);

@@ -8,9 +8,9 @@ import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.storage.importer.copy.CopyContext;
 import io.kintsugi.storage.importer.source.SourceBucket;
-/// The context of a replica's transfers.
 import io.vertx.core.Future;
 
+/// The context of a replica's transfers.
 final class ReplicaCopyContext extends CopyContext {
   ReplicaCopyContext(LeaseTerm term, long bytesPerSecond) {
     super(term, ImportAttributes.SITE_SOURCE, bytesPerSecond);

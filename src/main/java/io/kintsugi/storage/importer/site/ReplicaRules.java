@@ -1,7 +1,5 @@
 package io.kintsugi.storage.importer.site;
 
-import static java.util.Objects.requireNonNull;
-
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.importer.SiteBacklogContract.AbsenceRule;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogLane;
@@ -22,9 +20,7 @@ record ReplicaRules(AbsenceRule absence, BacklogLane lane) implements RemovalRul
     if (absence == AbsenceRule.KEEP_LOCKED) {
       return Removal.KEEP_LOCKED;
     }
-    if (absence == AbsenceRule.KEEP
-        || version.locked()
-        || requireNonNull(version.visible()).customerKey()) {
+    if (absence == AbsenceRule.KEEP || version.locked() || version.visible().customerKey()) {
       return Removal.KEEP;
     }
     return lane == BacklogLane.FOUND ? Removal.RETAIN : Removal.DELETE;

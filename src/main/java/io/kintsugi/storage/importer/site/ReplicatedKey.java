@@ -56,7 +56,7 @@ final class ReplicatedKey {
     return copy != null
         && !version.isMarker()
         && !ImportAttributes.digestOf(requireNonNull(version.attributes()), COPIED_ATTRIBUTES)
-            .equals(requireNonNull(copy.visible()).attributesDigest());
+            .equals(copy.visible().attributesDigest());
   }
 
   /// Reports to the bucket what it has to skip.

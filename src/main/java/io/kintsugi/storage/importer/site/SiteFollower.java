@@ -161,7 +161,7 @@ final class SiteFollower {
   }
 
   private void repeat(Supplier<Future<?>> step) {
-    SequentialFutures.repeat(() -> step.get().otherwiseEmpty().map(_ -> !replica.pass.isStopped()));
+    SequentialFutures.repeat(() -> step.get().otherwiseEmpty().map(_ -> !replica.copy.isStopped()));
   }
 
   /// Completes when the follower can write no more.
@@ -344,7 +344,7 @@ final class SiteFollower {
     failure = KintsugiException.from(cause);
     moveTo(new Loading());
     probedUpTo = Instant.EPOCH;
-    if (failures == 0 && !replica.pass.isStopped()) {
+    if (failures == 0 && !replica.copy.isStopped()) {
       LOG.warn(
           "Replication interrupted error=\"{}\"",
           UntrustedText.sanitize(failure.text()),
@@ -359,7 +359,7 @@ final class SiteFollower {
       return Future.succeededFuture(summary);
     }
     return replica
-        .pass
+        .copy
         .request(SiteBacklogContract.GET_BACKLOG, new GetBacklog())
         .onSuccess(found -> {
           summary = found;

@@ -89,6 +89,8 @@ public final class SourceBucket {
     return list(request.withQuery("encoding-type", "url"), false, SMALL_LISTING_BYTES);
   }
 
+  /// Reads a setting of the bucket by its query parameter.
+  ///
   /// @param root the name of the document's root element, or null for JSON
   public Future<Setting> readSetting(String name, @Nullable String root) {
     return client

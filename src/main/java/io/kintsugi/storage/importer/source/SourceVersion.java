@@ -62,19 +62,15 @@ public record SourceVersion(
 
   /// Returns whether the local version is a copy of this one, or its original.
   public boolean matches(LocalVersion local) {
-    var visible = local.visible();
     return id.equals(idOf(local))
-        && (Objects.equals(etag, local.etag())
-            || (visible != null && Objects.equals(etag, visible.etag())))
+        && (Objects.equals(etag, local.etag()) || Objects.equals(etag, local.visible().etag()))
         && sizeBytes == local.sizeBytes()
         && modified.equals(local.modified());
   }
 
   /// Returns the id that a local version would have at a source.
-  public static @Nullable String idOf(LocalVersion local) {
-    return local.importedId() != null || local.visible() == null
-        ? local.importedId()
-        : local.visible().id();
+  public static String idOf(LocalVersion local) {
+    return Objects.requireNonNullElse(local.importedId(), local.visible().id());
   }
 
   public static String normalizeEtag(String text) {

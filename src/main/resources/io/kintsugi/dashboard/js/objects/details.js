@@ -76,7 +76,7 @@ function ObjectPage({ bucket, rights, objectKey: key, version, title }) {
   }
   return html`
     <${PageHeader} title=${title}>
-      ${rights.soft_delete_seconds > 0 && can('admin') && html`<a class="btn btn-default" href=${bucket.link({ history: true, key })}>Deleted versions</a>`}
+      ${(rights.soft_delete_seconds > 0 || rights.retains_versions) && can('admin') && html`<a class="btn btn-default" href=${bucket.link({ history: true, key })}>Deleted versions</a>`}
       ${!missing && html`<${Actions} ...${target} object=${object} />`}
     <//>
     ${object && details.error && html`<div class="outdated">Could not refresh. ${details.error.message}</div>`}

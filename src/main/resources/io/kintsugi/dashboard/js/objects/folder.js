@@ -222,7 +222,7 @@ export function Folder({ bucket, query }) {
   return html`
     <${Breadcrumbs} bucket=${bucket} path=${view.prefix} />
     <${PageHeader} title=${view.prefix ? visibleName(view.prefix.split('/').at(-2) || view.prefix) : bucket.name}>
-      ${(rights.data?.versioning || rights.data?.soft_delete_seconds > 0) && can('admin') && html`
+      ${(rights.data?.versioning || rights.data?.soft_delete_seconds > 0 || rights.data?.retains_versions) && can('admin') && html`
         <a class="btn btn-default" href=${bucket.link({ history: true, prefix: view.prefix })}><${Icon} name="clock-history" /> History</a>`}
       ${rights.data?.may_configure && can('monitoring:read') && html`
         <a class="btn btn-default" href=${bucket.link({ settings: 'charts' })}><${Icon} name="graph-up" /> Charts</a>`}

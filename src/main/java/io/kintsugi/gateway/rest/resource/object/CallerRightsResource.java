@@ -282,6 +282,7 @@ public final class CallerRightsResource {
             .put("may_configure", rights.configures())
             .put("versioning", bucket == null ? null : bucket.versioning())
             .put("soft_delete_seconds", bucket == null ? 0 : bucket.softDeleteSeconds())
+            .put("retains_versions", bucket != null && bucket.usage().retainedVersions() > 0)
             .put("object_lock", locks));
   }
 }
