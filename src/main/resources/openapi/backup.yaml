@@ -61,7 +61,7 @@ paths:
       summary: Restore one part of a backup
       tags: [backup]
       x-permission: admin
-      x-risks: [object-expiry]
+      x-risks: [object-expiry, unreadable-data, writes-stop]
       parameters:
         - name: dry_run
           in: query

@@ -36,6 +36,7 @@ paths:
       summary: Create or update a bucket; existing objects are re-encoded to a new layout
       tags: [buckets]
       x-permission: admin
+      x-risks: [lower-protection, purge, writes-stop]
       parameters:
         - name: If-Match
           in: header
@@ -83,6 +84,7 @@ paths:
       summary: Destroy the versions that soft delete retains
       tags: [buckets]
       x-permission: admin
+      x-risks: [purge]
       requestBody:
         content:
           application/json: {schema: {$ref: "#/components/schemas/BucketPurge"}}

@@ -37,6 +37,7 @@ paths:
       summary: Remove a drained and stopped node with its disks
       tags: [cluster]
       x-permission: admin
+      x-risks: [data-loss, unreadable-data, writes-stop, lower-protection]
       parameters:
         - name: force
           in: query
@@ -61,6 +62,7 @@ paths:
       summary: Start, pause, resume or cancel moving all data off the disks of a node
       tags: [cluster]
       x-permission: admin
+      x-risks: [writes-stop]
       requestBody:
         content:
           application/json: {schema: {$ref: "#/components/schemas/DrainRequest"}}

@@ -15,6 +15,7 @@ paths:
       summary: Test and add an origin
       tags: [origins]
       x-permission: admin
+      x-risks: [expiring-origin, no-flush, unmounted-disk]
       requestBody:
         required: true
         content:
@@ -37,6 +38,7 @@ paths:
       summary: Update an origin
       tags: [origins]
       x-permission: admin
+      x-risks: [unreadable-data, writes-stop, expiring-origin, no-flush]
       requestBody:
         required: true
         content:
@@ -48,6 +50,7 @@ paths:
       summary: Remove a drained origin; its id cannot be reused
       tags: [origins]
       x-permission: admin
+      x-risks: [data-loss, unreadable-data, writes-stop, lower-protection]
       parameters:
         - name: force
           in: query
@@ -75,6 +78,7 @@ paths:
       summary: Initialize a blank origin; its previous shards count as missing
       tags: [origins]
       x-permission: admin
+      x-risks: [data-loss, unmounted-disk]
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/Origin"}}
 
@@ -146,6 +150,7 @@ paths:
       summary: Start, pause, resume or cancel moving all data off an origin
       tags: [origins]
       x-permission: admin
+      x-risks: [writes-stop]
       requestBody:
         content:
           application/json: {schema: {$ref: "#/components/schemas/DrainRequest"}}
@@ -181,6 +186,7 @@ paths:
       summary: Temporarily override an origin's health
       tags: [origins]
       x-permission: admin
+      x-risks: [unreadable-data, writes-stop]
       requestBody:
         required: true
         content:

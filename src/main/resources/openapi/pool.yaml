@@ -15,6 +15,7 @@ paths:
       summary: Update pool settings
       tags: [pool]
       x-permission: admin
+      x-risks: [writes-stop]
       requestBody:
         required: true
         content:

@@ -6,6 +6,7 @@ import io.kintsugi.common.config.TlsCertificate;
 import io.kintsugi.common.filesystem.MountCheck;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.node.ConfigReloadContract;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
@@ -154,6 +155,11 @@ public final class ConfigReloader {
 
   private static String describe(RuntimeException e) {
     if (e instanceof KintsugiException failure) {
+      var risk = Risk.refusedBy(failure);
+      if (risk != null) {
+        return "%s To accept this risk, make the change with 'kintsugi origins' or 'kintsugi pool' and --accept-risk %s, or restart the node."
+            .formatted(failure.text(), risk.label());
+      }
       var hint = failure.details().get("hint");
       return hint == null ? failure.text() : failure.text() + ". " + hint;
     }

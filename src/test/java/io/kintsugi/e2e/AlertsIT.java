@@ -357,6 +357,14 @@ class AlertsIT {
   }
 
   @Test
+  void directoryOnTheSystemDiskIsRefusedBesideRealDisks(@TempDir Path mountPoint) throws Exception {
+    var origin = JsonObject.of("id", "bare", "kind", "local", "path", mountPoint.toString());
+    assertThat(node.rest().expectError("POST", "/api/v1/origins", origin.encode(), 409))
+        .contains("unmounted-disk", "not on a disk of its own");
+    assertThat(mountPoint).isEmptyDirectory();
+  }
+
+  @Test
   void disabledOriginIsNotReportedAsDown() throws Exception {
     var path = disks.mountPoint(DISKS + 1);
     node.rest()

@@ -317,7 +317,8 @@ class BadInputIT {
   @Test
   @DisplayName("F6: writes fail with 503 and leave no rows if the layout needs more origins")
   void rejectsWritesWhenLayoutExceedsOrigins() throws Exception {
-    node.rest().put("/api/v1/buckets/too-wide", "{\"layout\":{\"k\":16,\"m\":8}}");
+    node.rest()
+        .put("/api/v1/buckets/too-wide?accept_risk=writes-stop", "{\"layout\":{\"k\":16,\"m\":8}}");
     var before = rowCounts();
     try (var store = new NodeS3Client(node.s3Url())) {
       for (int size : new int[] {0, 100, 1_000_000}) {

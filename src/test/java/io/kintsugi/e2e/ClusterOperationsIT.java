@@ -48,7 +48,7 @@ class ClusterOperationsIT {
         cluster.node("n3").killJvm();
         cluster.add("n4", "--origins", "4");
         awaitDown(rest, "n3");
-        assertThat(rest.expectError("DELETE", "/api/v1/nodes/n3", 409)).contains("--force");
+        assertThat(rest.expectError("DELETE", "/api/v1/nodes/n3", 409)).contains("\"risk\"");
         assertThat(rest.delete("/api/v1/nodes/n3?force=true").path("origins")).hasSize(4);
         clients.awaitProgress();
         clients.stopAndVerify("node replaced", cluster.nodesExcept("n3"));

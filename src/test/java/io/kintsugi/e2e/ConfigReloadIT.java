@@ -134,8 +134,9 @@ class ConfigReloadIT {
       s3.put("bucket", "key", CONTENT);
       node.rest().put(TREE, "{\"sources\": [{\"origin\": \"f1\"}, {\"origin\": \"f2\"}]}");
       writeConfig(remaining);
-      awaitLogged(node, "Configuration reloaded", 1);
-      assertDeletedOriginsAreDown(node);
+      awaitLogged(node, "--accept-risk unreadable-data", 1);
+      assertThat(node.rest().get("/api/v1/origins/f2").path("health").asText())
+          .isEqualTo("healthy");
     }
     try (var node = RunningNode.start(directory.resolve("data"), "--config", file, "--watch")) {
       var rest = node.rest();

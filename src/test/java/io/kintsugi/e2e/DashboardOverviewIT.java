@@ -331,6 +331,25 @@ class DashboardOverviewIT extends DashboardFixture {
   }
 
   @Test
+  void refusedChangeIsRepeatedOnceItsRiskIsAccepted() throws Exception {
+    open("origins?tab=pool");
+    browser.type("[name=min_healthy_backends]", "20");
+    browser.click("Save");
+    browser.awaitText("#risk", "requires 20 healthy origins");
+    browser.assertAccessible();
+    browser.click("Cancel");
+    browser.awaitAbsent("#risk");
+    assertThat(admin("GET", "/api/v1/pool", null).getInteger("min_healthy_backends")).isOne();
+
+    browser.click("Save");
+    browser.type("[name=acceptedRisk]", "writes-stop");
+    browser.click("Accept the risk");
+    browser.awaitText(".toasts", "Pool settings saved");
+    assertThat(admin("GET", "/api/v1/pool", null).getInteger("min_healthy_backends")).isEqualTo(20);
+    admin("PATCH", "/api/v1/pool", "{\"min_healthy_backends\": 1}");
+  }
+
+  @Test
   @Tag("long")
   void poolIsConfiguredAndPlanned() {
     open("origins?tab=pool");

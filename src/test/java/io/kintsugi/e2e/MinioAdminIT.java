@@ -399,7 +399,7 @@ class MinioAdminIT {
     assertThat(cli("buckets list --deleted")).containsOnlyOnce("guarded").contains("7d, retains");
     mc("mc mb s/guarded; mc cp $INIT s/guarded/b; mc rm s/guarded/b");
     for (var command : List.of("buckets set guarded --soft-delete 1h", "buckets purge guarded")) {
-      assertThat(RunningMinio.cli(node, command).err()).contains("--confirm-purge");
+      assertThat(RunningMinio.cli(node, command).err()).contains("--accept-risk purge");
     }
     var mistyped = "buckets purge guarded --before 2199-01-01T00:00:00Z --confirm-purge";
     assertThat(RunningMinio.cli(node, mistyped).err()).contains("in the future");

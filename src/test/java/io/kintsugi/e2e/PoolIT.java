@@ -305,7 +305,7 @@ class PoolIT {
   @DisplayName("C6, C3: a drain drops surplus replicas but never goes below replication_factor")
   void drainRespectsReplicationFactor() throws Exception {
     rest.patch("/api/v1/pool", "{\"replication_factor\":6}");
-    rest.post("/api/v1/origins/disk-6/drain", "{\"action\":\"start\"}");
+    rest.post("/api/v1/origins/disk-6/drain?accept_risk=writes-stop", "{\"action\":\"start\"}");
     await("only replicated segments remain")
         .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(100))

@@ -178,7 +178,7 @@ class PoolMembershipIT {
   private void removeByForce() throws Exception {
     Files.move(data.resolve("origins/disk-4"), data.resolve("disk-4.dead"));
     var rejection = node.rest().expectError("DELETE", "/api/v1/origins/disk-4", 409);
-    assertThat(rejection).contains("Drain it first", "--force", "force=true");
+    assertThat(rejection).contains("Drain it first", "lower-protection");
     var removed = node.rest().delete("/api/v1/origins/disk-4?force=true");
     assertThat(removed.path("segments_lost").asLong()).isPositive();
     awaitNoLostShards();

@@ -168,7 +168,11 @@ final class SiteModel {
 
   private void setReplicaReserve(long bytes) throws Exception {
     for (var origin : replica.rest().get("/api/v1/origins").path("origins")) {
-      replica.runCommand("origins set " + origin.path("id").asText() + " reserve_bytes=" + bytes);
+      replica.runCommand(
+          "origins set "
+              + origin.path("id").asText()
+              + " --accept-risk writes-stop reserve_bytes="
+              + bytes);
     }
   }
 

@@ -101,8 +101,20 @@ public final class MountCheck {
   }
 
   /// Returns a warning, by origin id, for each local shard origin whose disk seems not to be
-  /// mounted. Blocks, but omits the origins on a mount that hangs.
+  /// mounted. Blocks.
   public static Map<String, String> findWarnings(
+      Collection<OriginDefinition> origins, Path dataDir) {
+    var warnings = new LinkedHashMap<>(findSuspects(origins, dataDir));
+    warnings.replaceAll((_, suspicion) ->
+        suspicion
+            + ". If its disk is not mounted, stop the node, move the directory's content onto the"
+            + " disk and mount it there");
+    return warnings;
+  }
+
+  /// Describes, by origin id, each local shard origin whose disk seems not to be mounted. Blocks,
+  /// but omits the origins on a mount that hangs.
+  public static Map<String, String> findSuspects(
       Collection<OriginDefinition> origins, Path dataDir) {
     var probes = new LinkedHashMap<String, MountProbe<Path>>();
     for (var origin : origins) {
@@ -118,7 +130,7 @@ public final class MountCheck {
     probes.forEach(
         (id, probe) -> probe.await(RESOLVE_TIMEOUT).ifPresent(root -> roots.put(id, root)));
     try {
-      return load().findWarnings(roots, RealPaths.resolve(dataDir));
+      return load().findSuspects(roots, RealPaths.resolve(dataDir));
     } catch (IOException _) {
       return Map.of();
     }
@@ -126,7 +138,7 @@ public final class MountCheck {
 
   /// A directory is suspect if it is where disks are usually mounted, or if it shares the file
   /// system of the operating system or data directory while another origin has its own.
-  Map<String, String> findWarnings(Map<String, Path> roots, Path dataDir) {
+  Map<String, String> findSuspects(Map<String, Path> roots, Path dataDir) {
     var system = List.of(ROOT, findHolder(dataDir));
     boolean anyOnOwnDisk =
         roots.values().stream().anyMatch(root -> !system.contains(findHolder(root)));
@@ -142,9 +154,7 @@ public final class MountCheck {
           && (bareMountPoint || (anyOnOwnDisk && system.contains(holder)))) {
         warnings.put(
             id,
-            ("origin %s at %s is on the file system of %s, not on a disk of its own. If its disk is"
-                    + " not mounted, stop the node, move the directory's content onto the disk and"
-                    + " mount it there")
+            "origin %s at %s is on the file system of %s, not on a disk of its own"
                 .formatted(
                     id, root, holder.equals(findHolder(dataDir)) ? "the data directory" : holder));
       }

@@ -2,6 +2,7 @@ package io.kintsugi.contract.catalog;
 
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginLifecycle;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
@@ -53,7 +54,8 @@ public final class CatalogOriginContract {
       boolean encrypted) {}
 
   /// Inserts or updates an origin. Idempotent by origin, incarnation and state. Fails with CONFLICT
-  /// (`what=origin`) on a concurrent update, or if a new incarnation would lose data.
+  /// (`what=origin`) on a concurrent update, or if a new incarnation would lose data and that is
+  /// not accepted.
   ///
   /// @param expectedIncarnation the current incarnation, or null if the origin must not exist yet
   public record SaveOriginRow(
@@ -63,7 +65,27 @@ public final class CatalogOriginContract {
       OriginLifecycle state,
       String incarnation,
       @Nullable String expectedIncarnation,
-      boolean encrypted) {}
+      boolean encrypted,
+      AcceptedRisks accepted) {
+    public SaveOriginRow(
+        String originId,
+        OriginKind kind,
+        String path,
+        OriginLifecycle state,
+        String incarnation,
+        @Nullable String expectedIncarnation,
+        boolean encrypted) {
+      this(
+          originId,
+          kind,
+          path,
+          state,
+          incarnation,
+          expectedIncarnation,
+          encrypted,
+          AcceptedRisks.NONE);
+    }
+  }
 
   private CatalogOriginContract() {}
 }

@@ -5,6 +5,7 @@ import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.node.DatabaseContract.DatabaseStatus;
 import io.kintsugi.contract.node.MemberContract.ServiceState;
 import io.kintsugi.contract.origin.DrainAction;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.bus.RpcMethod;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -94,11 +95,11 @@ public final class ClusterContract {
   }
 
   /// Applies a drain action to every disk of a node. Shared origins move to another node instead.
-  public record DrainNode(String name, DrainAction action) {}
+  public record DrainNode(String name, DrainAction action, AcceptedRisks accepted) {}
 
   /// Removes a stopped node and its disks. Fails with CONFLICT while the node is running, or if a
-  /// disk still holds shards and `force` is not set. It can be repeated after a failure.
-  public record RemoveNode(String name, boolean force) {}
+  /// disk still holds shards and that risk is not accepted. It can be repeated after a failure.
+  public record RemoveNode(String name, AcceptedRisks accepted) {}
 
   /// The result of [RemoveNode].
   ///

@@ -4,6 +4,8 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.heal.HealCause;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.origin.CatalogOutageContract.CandidateOrigin;
+import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
@@ -23,6 +25,15 @@ public final class CatalogRegistryContract {
   public static final RpcMethod<DropOrigin, OriginDropped> DROP_ORIGIN =
       new RpcMethod<>(
           "catalog.call.drop-origin.v1", DropOrigin.class, OriginDropped.class, 120_000);
+
+  /// Answers from the counters. Fails with UNAVAILABLE while they are far behind.
+  public static final RpcMethod<CountDependentData, DependentData> COUNT_DEPENDENT_DATA =
+      new RpcMethod<>(
+          "catalog.call.count-dependent-data.v1",
+          CountDependentData.class,
+          DependentData.class,
+          20_000);
+
   public static final RpcMethod<ListDrains, DrainList> LIST_DRAINS =
       new RpcMethod<>("catalog.call.list-drains.v1", ListDrains.class, DrainList.class, 60_000);
   public static final RpcMethod<FindDrainObstacles, DrainObstacles> FIND_DRAIN_OBSTACLES =
@@ -94,9 +105,34 @@ public final class CatalogRegistryContract {
   }
 
   /// Permanently marks an origin as removed and deletes its definition, credentials and drain.
-  /// Unless forced, fails with CONFLICT if a tree uses the origin or live segments depend on it
-  /// (the detail `segments` has their number).
-  public record DropOrigin(String originId, boolean force) {}
+  /// Refused for a risk if a tree uses the origin or live segments have a shard on it (the detail
+  /// `segments` has their number).
+  public record DropOrigin(String originId, AcceptedRisks accepted) {
+    /// Returns whether the origin need not be drained.
+    public boolean givesUpShards() {
+      return accepted.contains(Risk.LOWER_PROTECTION) || accepted.contains(Risk.DATA_LOSS);
+    }
+  }
+
+  /// Counts the live data that can be read with the leaving origins, but not from the remaining
+  /// ones alone.
+  ///
+  /// @param permanent also counts data that the leaving origins make readable only together with
+  ///   origins that are in neither list, and may return
+  public record CountDependentData(
+      List<String> leavingIds, List<String> remainingIds, boolean permanent) {
+    public CountDependentData {
+      leavingIds = List.copyOf(leavingIds);
+      remainingIds = List.copyOf(remainingIds);
+    }
+  }
+
+  /// The result of [CountDependentData].
+  ///
+  /// @param objects versions, without the parts of open uploads
+  public record DependentData(long objects, long segments) {
+    public static final DependentData NONE = new DependentData(0, 0);
+  }
 
   /// The number of segments that still depended on the removed origin.
   public record OriginDropped(long segments) {}

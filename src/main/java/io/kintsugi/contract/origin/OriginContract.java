@@ -5,6 +5,7 @@ import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.PackLocation;
 import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.contract.model.shard.ShardStatus;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
@@ -443,7 +444,11 @@ public final class OriginContract {
 
   public record StallVerdict(boolean stalled) {}
 
-  public record ReplaceOrigin(String originId) {}
+  public record ReplaceOrigin(String originId, AcceptedRisks accepted) {
+    public ReplaceOrigin(String originId) {
+      this(originId, AcceptedRisks.NONE);
+    }
+  }
 
   /// Requests writable origins in distinct failure domains for `count` shards.
   ///

@@ -1,11 +1,14 @@
 package io.kintsugi.contract.origin;
 
 import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.risk.Risk;
+import org.jspecify.annotations.Nullable;
 
 /// One result of the check of an origin's server.
 ///
 /// @param text what was found and, unless it is fine, what to do
-public record OriginFinding(Status status, String text) {
+/// @param risk what an operator must accept to add the origin all the same, or null
+public record OriginFinding(Status status, String text, @Nullable Risk risk) {
   public enum Status implements LabeledEnum {
     OK,
     /// Worth knowing, but raises no alert.
@@ -16,19 +19,23 @@ public record OriginFinding(Status status, String text) {
   }
 
   public static OriginFinding ok(String text) {
-    return new OriginFinding(Status.OK, text);
+    return new OriginFinding(Status.OK, text, null);
   }
 
   public static OriginFinding warning(String text) {
-    return new OriginFinding(Status.WARNING, text);
+    return new OriginFinding(Status.WARNING, text, null);
   }
 
   public static OriginFinding unknown(String text) {
-    return new OriginFinding(Status.UNKNOWN, text);
+    return new OriginFinding(Status.UNKNOWN, text, null);
   }
 
   public static OriginFinding problem(String text) {
-    return new OriginFinding(Status.PROBLEM, text);
+    return new OriginFinding(Status.PROBLEM, text, null);
+  }
+
+  public OriginFinding withRisk(Risk newRisk) {
+    return new OriginFinding(status, text, newRisk);
   }
 
   public boolean raisesAlert() {

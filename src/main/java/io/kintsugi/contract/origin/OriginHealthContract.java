@@ -1,5 +1,6 @@
 package io.kintsugi.contract.origin;
 
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
@@ -38,7 +39,14 @@ public final class OriginHealthContract {
   /// @param state healthy or unhealthy; null clears the override
   /// @param until within the next 30 days; ignored when clearing
   public record ForceHealth(
-      String originId, @Nullable HealthStatus state, @Nullable Instant until) {}
+      String originId,
+      @Nullable HealthStatus state,
+      @Nullable Instant until,
+      AcceptedRisks accepted) {
+    public ForceHealth(String originId, @Nullable HealthStatus state, @Nullable Instant until) {
+      this(originId, state, until, AcceptedRisks.NONE);
+    }
+  }
 
   /// The detailed health report of one origin.
   ///

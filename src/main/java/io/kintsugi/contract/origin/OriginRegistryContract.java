@@ -4,6 +4,7 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.CatalogRegistryContract.DefinitionRow;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
@@ -24,8 +25,8 @@ public final class OriginRegistryContract {
   public static final RpcMethod<ChangeOrigin, OriginView> CHANGE_ORIGIN =
       new RpcMethod<>("origin.call.change-origin.v1", ChangeOrigin.class, OriginView.class, 90_000);
 
-  /// Removes an origin. Unless forced, fails with CONFLICT and a segment count if it is not
-  /// drained. The id of a shard origin can never be reused.
+  /// Removes an origin. It is refused for a risk, with a segment count, if it is not drained. The
+  /// id of a shard origin can never be reused.
   public static final RpcMethod<RemoveOrigin, OriginRemoved> REMOVE_ORIGIN =
       new RpcMethod<>(
           "origin.call.remove-origin.v1", RemoveOrigin.class, OriginRemoved.class, 90_000);
@@ -51,6 +52,11 @@ public final class OriginRegistryContract {
       new RpcMethod<>("origin.call.get-pool.v1", GetPool.class, PoolView.class, 30_000);
   public static final RpcMethod<ChangePool, PoolConfig> CHANGE_POOL =
       new RpcMethod<>("origin.call.change-pool.v1", ChangePool.class, PoolConfig.class, 30_000);
+
+  /// Fails with the refusal of a change that has a risk, and changes nothing.
+  public static final RpcMethod<CheckPoolChange, EmptyResponse> CHECK_POOL_CHANGE =
+      new RpcMethod<>(
+          "origin.call.check-pool-change.v1", CheckPoolChange.class, EmptyResponse.class, 60_000);
 
   /// Performs a dry run of placement and explains the decision for each origin.
   public static final RpcMethod<PlacementRequest, PlacementExplanation> EXPLAIN_PLACEMENT =
@@ -85,7 +91,15 @@ public final class OriginRegistryContract {
   ///
   /// @param node the node that has the disk, or null for the node that receives the request
   public record CreateOrigin(
-      OriginDefinition definition, OriginCredentials credentials, @Nullable String node) {}
+      OriginDefinition definition,
+      OriginCredentials credentials,
+      @Nullable String node,
+      AcceptedRisks accepted) {
+    public CreateOrigin(
+        OriginDefinition definition, OriginCredentials credentials, @Nullable String node) {
+      this(definition, credentials, node, AcceptedRisks.NONE);
+    }
+  }
 
   /// A partial update of an origin. Null fields are unchanged.
   ///
@@ -130,9 +144,30 @@ public final class OriginRegistryContract {
     }
   }
 
-  public record ChangeOrigin(String originId, OriginChange change) {}
+  public record ChangeOrigin(String originId, OriginChange change, AcceptedRisks accepted) {
+    public ChangeOrigin(String originId, OriginChange change) {
+      this(originId, change, AcceptedRisks.NONE);
+    }
+  }
 
-  public record RemoveOrigin(String originId, boolean force) {}
+  public record RemoveOrigin(String originId, AcceptedRisks accepted) {}
+
+  /// Describes a change that the caller is about to make.
+  ///
+  /// @param action completes "Cannot" in a refusal
+  /// @param unhealthyIds the origins that are to be forced unhealthy
+  /// @param config the new settings of the pool, or null if they stay
+  public record CheckPoolChange(
+      String action,
+      List<String> drainingIds,
+      List<String> unhealthyIds,
+      @Nullable PoolConfig config,
+      AcceptedRisks accepted) {
+    public CheckPoolChange {
+      drainingIds = List.copyOf(drainingIds);
+      unhealthyIds = List.copyOf(unhealthyIds);
+    }
+  }
 
   /// The result of removing an origin.
   ///
@@ -140,7 +175,11 @@ public final class OriginRegistryContract {
   public record OriginRemoved(String originId, long segments) {}
 
   /// Controls a drain.
-  public record DrainOrigin(String originId, DrainAction action) {}
+  public record DrainOrigin(String originId, DrainAction action, AcceptedRisks accepted) {
+    public DrainOrigin(String originId, DrainAction action) {
+      this(originId, action, AcceptedRisks.NONE);
+    }
+  }
 
   /// The progress of a drain.
   ///
@@ -253,7 +292,8 @@ public final class OriginRegistryContract {
       @Nullable Integer replicationFactor,
       @Nullable Long healthCheckIntervalMillis,
       @Nullable Boolean autoFailover,
-      @Nullable Integer minHealthyBackends) {}
+      @Nullable Integer minHealthyBackends,
+      AcceptedRisks accepted) {}
 
   /// The result of a placement dry run.
   ///

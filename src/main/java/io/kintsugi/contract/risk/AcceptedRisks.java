@@ -12,6 +12,10 @@ import java.util.stream.Stream;
 public record AcceptedRisks(List<Risk> risks) {
   public static final AcceptedRisks NONE = new AcceptedRisks(List.of());
 
+  /// What `force` stands for when an origin or a node is removed.
+  public static final AcceptedRisks FORCED_REMOVAL =
+      of(Risk.DATA_LOSS, Risk.UNREADABLE_DATA, Risk.WRITES_STOP, Risk.LOWER_PROTECTION);
+
   public AcceptedRisks {
     risks = List.copyOf(risks.stream().distinct().sorted().toList());
   }

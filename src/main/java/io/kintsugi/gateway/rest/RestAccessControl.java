@@ -14,6 +14,7 @@ import io.kintsugi.gateway.rest.RestAccessRule.GrantRequired;
 import io.kintsugi.gateway.rest.RestAccessRule.Open;
 import io.kintsugi.gateway.rest.RestAccessRule.PermissionRequired;
 import io.kintsugi.gateway.rest.openapi.ApiOperation;
+import io.kintsugi.gateway.rest.openapi.OpenApiDocument;
 import io.kintsugi.gateway.rest.support.BucketAccessLoader;
 import io.kintsugi.gateway.rest.support.BucketSettingAccess;
 import io.kintsugi.gateway.rest.support.RestRequest;
@@ -223,7 +224,13 @@ public final class RestAccessControl {
       var object = new Caller(caller.principal(), caller.client(), target);
       return handler.get().andThen(result -> recordEnded(object, operation, result));
     }
-    return isAudited(operation) ? runAudited(callerOf(context), operation, handler) : handler.get();
+    if (!isAudited(operation)) {
+      return handler.get();
+    }
+    var caller = callerOf(context);
+    var risks = String.join(",", query.getAll(OpenApiDocument.ACCEPT_RISK));
+    var target = caller.target() + (risks.isEmpty() ? "" : " accept_risk=" + risks);
+    return runAudited(new Caller(caller.principal(), caller.client(), target), operation, handler);
   }
 
   /// Runs a handler, with an audit entry if the operation is an administrative change.

@@ -18,6 +18,7 @@ import io.kintsugi.contract.metadata.BackupContract.BackupSummary;
 import io.kintsugi.contract.metadata.BackupContract.MetricsPart;
 import io.kintsugi.contract.metadata.BackupContract.RestoreBackup;
 import io.kintsugi.contract.metadata.BackupContract.TableRows;
+import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VirtualThreads;
@@ -160,6 +161,9 @@ public final class BackupVerticle extends FeatureVerticle<BackupVerticle.Setting
 
   private BackupSummary restoreTables(
       RuntimeEnvironment env, BackupArchive archive, RestoreBackup request) {
+    var now = env.clock().instant();
+    onWorker(() -> RestoredPoolChange.find(archive, now, request.accepted()))
+        .ifPresent(change -> env.bus().call(OriginRegistryContract.CHECK_POOL_CHANGE, change));
     var restored = onWorker(() -> repository().write(archive, request));
     var summary = restored.summary();
     LOG.warn("Backup restored createdAt={}", summary.createdAt());

@@ -24,6 +24,7 @@ import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.CheckPoolChange;
 import io.kintsugi.contract.origin.OriginRegistryContract.DrainOrigin;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginRemoved;
 import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
@@ -157,15 +158,27 @@ final class NodeAdministration {
     return find(request.name())
         .compose(_ -> listDisks(request.name()))
         .compose(disks ->
+            starting ? requireDrainable(request, disks).map(disks) : Future.succeededFuture(disks))
+        .compose(disks ->
             SequentialFutures.forEach(
                 disks.stream().filter(disk -> isDraining(disk) != starting).toList(),
                 disk ->
                     env.bus()
                         .request(
                             OriginRegistryContract.DRAIN_ORIGIN,
-                            new DrainOrigin(disk.id(), request.action()))
+                            new DrainOrigin(disk.id(), request.action(), request.accepted()))
                         .mapEmpty()))
         .compose(_ -> find(request.name()));
+  }
+
+  /// Judges the disks together, so that a refusal does not leave some of them draining.
+  private Future<?> requireDrainable(DrainNode request, List<OriginState> disks) {
+    var ids = disks.stream().map(OriginState::id).toList();
+    var action = "drain node " + request.name();
+    return env.bus()
+        .request(
+            OriginRegistryContract.CHECK_POOL_CHANGE,
+            new CheckPoolChange(action, ids, List.of(), null, request.accepted()));
   }
 
   Future<NodeRemoved> remove(RemoveNode request) {
@@ -187,7 +200,7 @@ final class NodeAdministration {
                     env.bus()
                         .request(
                             OriginRegistryContract.REMOVE_ORIGIN,
-                            new RemoveOrigin(disk.id(), request.force()))
+                            new RemoveOrigin(disk.id(), request.accepted()))
                         .onSuccess(removed::add)
                         .mapEmpty()))
         .compose(_ -> env.bus().request(CatalogNodeContract.DROP_NODE, new DropNode(name)))

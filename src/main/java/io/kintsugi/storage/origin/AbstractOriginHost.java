@@ -96,7 +96,7 @@ abstract class AbstractOriginHost<O extends AbstractOrigin> extends FeatureVerti
             Future.succeededFuture(
                 new ProgressCheck.TransferProgress(
                     origin.ioExecutor().transferIdleNanos() / 1_000_000)));
-    bus.handle(OriginContract.REPLACE_ORIGIN.at(id), _ -> origin.replace());
+    bus.handle(OriginContract.REPLACE_ORIGIN.at(id), request -> origin.replace(request.accepted()));
     bus.handle(
         OriginHealthContract.GET_ORIGIN_HEALTH.at(id),
         _ -> Future.succeededFuture(origin.healthReport()));

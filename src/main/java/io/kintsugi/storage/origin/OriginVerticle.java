@@ -44,6 +44,7 @@ import io.kintsugi.storage.origin.registry.OriginRegistry;
 import io.kintsugi.storage.origin.registry.OriginRelocator;
 import io.kintsugi.storage.origin.registry.OriginRestorer;
 import io.kintsugi.storage.origin.registry.OriginViewBuilder;
+import io.kintsugi.storage.origin.registry.PoolChangeGuard;
 import io.kintsugi.storage.origin.registry.RefusedLoginSharing;
 import io.kintsugi.storage.origin.registry.RegistryRequestHandler;
 import io.kintsugi.storage.origin.shard.CachedStripeReader;
@@ -153,14 +154,16 @@ public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
           var preflightCheck =
               new OriginPreflightCheck(env, context, originConfig.operationTimeout(), keys);
           registerHandlers(env, registry, pool);
-          new HostRequestRouter(env, registry, directory).registerHandlers();
+          var guard = new PoolChangeGuard(env, registry, directory, pool);
+          new HostRequestRouter(env, registry, directory, guard).registerHandlers();
           var restorer = new OriginRestorer(env, registry, directory);
           var recorder = new OriginRecorder(env, registry, restorer, originConfig.journal());
           recorder.start();
-          new RegistryRequestHandler(env, registry, directory, preflightCheck, views, recorder)
+          new RegistryRequestHandler(
+                  env, registry, directory, preflightCheck, guard, views, recorder)
               .registerHandlers();
           views.start();
-          pool.start();
+          pool.start(guard);
           new OriginRelocator(env, registry).start();
           var credentialReloader = new CredentialReloader(env, vertx, registry);
           credentialReloader.checkAll();
@@ -168,7 +171,9 @@ public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
               directory
                   .reconfigure(
                       next.origins(),
+                      pool.findChange(next.pool()),
                       preflightCheck,
+                      guard,
                       () -> {
                         registry.reconfigureHosts(next);
                         pool.reconfigure(next.pool());

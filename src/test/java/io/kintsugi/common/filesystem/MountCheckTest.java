@@ -20,7 +20,7 @@ class MountCheckTest {
 
   private static Set<String> suspects(MountCheck check, String... roots) {
     var byId = Stream.of(roots).collect(Collectors.toMap(root -> root, Path::of));
-    return check.findWarnings(byId, DATA).keySet();
+    return check.findSuspects(byId, DATA).keySet();
   }
 
   @Test

@@ -23,6 +23,8 @@ import io.kintsugi.contract.metadata.BackupContract.BackupSummary;
 import io.kintsugi.contract.metadata.BackupContract.CreateBackup;
 import io.kintsugi.contract.metadata.BackupContract.RestoreBackup;
 import io.kintsugi.contract.metadata.BackupContract.TableRows;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionPolicy;
@@ -392,6 +394,13 @@ class BackupVerticleIT {
 
   @Test
   void restoreAddsOnlyMissingOriginState() throws Exception {
+    client.create(() -> {
+      var bus = client.env().bus();
+      bus.handle(
+          OriginRegistryContract.CHECK_POOL_CHANGE,
+          _ -> Future.succeededFuture(new EmptyResponse()));
+      return bus;
+    });
     sql(
         "INSERT INTO health_override VALUES ('a', 'unhealthy', now() + interval '1 hour'), ('expired', 'healthy', now())");
     var backup = backup();

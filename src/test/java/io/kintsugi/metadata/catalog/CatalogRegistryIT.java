@@ -63,6 +63,8 @@ import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.contract.origin.PlacementStrategy;
+import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.vertx.core.json.JsonObject;
@@ -115,7 +117,7 @@ class CatalogRegistryIT {
     catalog.call(SAVE_HEALTH_OVERRIDE, new HealthOverrideRow("o1", null, null));
     assertThat(catalog.call(GET_HEALTH_OVERRIDE, new GetHealthOverride("o1")).state()).isNull();
     catalog.call(SAVE_HEALTH_OVERRIDE, override);
-    catalog.call(DROP_ORIGIN, new DropOrigin("o1", true));
+    catalog.call(DROP_ORIGIN, new DropOrigin("o1", AcceptedRisks.FORCED_REMOVAL));
     assertThat(catalog.call(GET_HEALTH_OVERRIDE, new GetHealthOverride("o1")).state()).isNull();
   }
 
@@ -175,7 +177,10 @@ class CatalogRegistryIT {
     var before = catalog.call(LIST_DRAINS, new ListDrains(true)).drains().getFirst();
     assertThat(before.segmentsLeft()).isEqualTo(1);
     assertThat(before.bytesLeft()).isEqualTo(segment.shardBytes());
-    assertThat(catalog.expectFailure(DROP_ORIGIN, new DropOrigin("o0", false)).detail("segments"))
+    assertThat(
+            catalog
+                .expectFailure(DROP_ORIGIN, new DropOrigin("o0", AcceptedRisks.NONE))
+                .detail("segments"))
         .isEqualTo("1");
     assertThat(enqueueDrain(4)).isEqualTo(1);
     assertThat(enqueueDrain(4)).isZero();
@@ -205,7 +210,8 @@ class CatalogRegistryIT {
     var usage = catalog.call(COUNT_USAGE, new CountUsage()).origins();
     assertThat(usage).anyMatch(o -> o.originId().equals("o0") && o.usage().liveBytes() == 0);
     assertThat(usage).anyMatch(o -> o.originId().equals("o3") && o.usage().segments() == 1);
-    assertThat(catalog.call(DROP_ORIGIN, new DropOrigin("o0", false)).segments()).isZero();
+    assertThat(catalog.call(DROP_ORIGIN, new DropOrigin("o0", AcceptedRisks.NONE)).segments())
+        .isZero();
     assertThat(catalog.call(LIST_DRAINS, new ListDrains(true)).drains()).isEmpty();
     var again = OriginDefinition.of("o0", OriginKind.LOCAL, Map.of("path", "/x"));
     assertThat(catalog.expectFailure(SAVE_DEFINITION, new SaveDefinition(again, null, 0)).text())
@@ -280,7 +286,10 @@ class CatalogRegistryIT {
         new Damage(segment.writeId(), 0, copy.attemptId(), "o3", ShardStatus.CORRUPT, false, "");
     catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), HealCause.SCAN, null, null));
     assertThat(segmentsLeft()).containsExactly(1L);
-    assertThat(catalog.expectFailure(DROP_ORIGIN, new DropOrigin("o0", false)).detail("segments"))
+    assertThat(
+            catalog
+                .expectFailure(DROP_ORIGIN, new DropOrigin("o0", AcceptedRisks.NONE))
+                .detail("segments"))
         .isEqualTo("1");
   }
 
@@ -575,6 +584,18 @@ class CatalogRegistryIT {
   }
 
   @Test
+  void replacementIsRejectedWithoutParityOrAnyKnownFault() {
+    put("k");
+    catalog.sql(
+        "DELETE FROM location WHERE shard_index >= (SELECT max(k) FROM segment); UPDATE segment SET m = 0");
+    var failure = catalog.expectFailure(SAVE_ORIGIN_ROW, replaceRequest("o0"));
+    assertThat(Risk.refusedBy(failure)).isEqualTo(Risk.DATA_LOSS);
+    var undrained = new DropOrigin("o0", AcceptedRisks.of(Risk.LOWER_PROTECTION));
+    assertThat(Risk.refusedBy(catalog.expectFailure(DROP_ORIGIN, undrained)))
+        .isEqualTo(Risk.DATA_LOSS);
+  }
+
+  @Test
   @DisplayName("T11: a corrupt shard does not count as redundancy for a replacement")
   void replacementDoesNotRelyOnCorruptShard() {
     var segment = put("k");
@@ -615,7 +636,11 @@ class CatalogRegistryIT {
   @Test
   void forcedRemovalReportsShardsMissing() {
     put("k");
-    assertThat(catalog.call(DROP_ORIGIN, new DropOrigin("o1", true)).segments()).isEqualTo(1);
+    assertThat(
+            catalog
+                .call(DROP_ORIGIN, new DropOrigin("o1", AcceptedRisks.FORCED_REMOVAL))
+                .segments())
+        .isEqualTo(1);
     assertThat(catalog.call(ENQUEUE_REMOVED_SHARDS, new EnqueueRemovedShards(null, 100)).enqueued())
         .isEqualTo(1);
     assertThat(catalog.call(ENQUEUE_REMOVED_SHARDS, new EnqueueRemovedShards(null, 100)).enqueued())

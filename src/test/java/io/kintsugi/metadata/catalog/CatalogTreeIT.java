@@ -8,6 +8,7 @@ import io.kintsugi.contract.origin.BlockChecksums;
 import io.kintsugi.contract.origin.CatalogRegistryContract;
 import io.kintsugi.contract.origin.CatalogRegistryContract.DropOrigin;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.contract.tree.CatalogTreeContract;
 import io.kintsugi.contract.tree.CatalogTreeContract.DropTree;
 import io.kintsugi.contract.tree.CatalogTreeContract.FileName;
@@ -134,8 +135,11 @@ class CatalogTreeIT {
   void originUsedByTreeIsRemovedOnlyByForce() {
     save(request(ConflictPolicy.PRIORITY));
     assertFails(
-        FailureCode.CONFLICT, CatalogRegistryContract.DROP_ORIGIN, new DropOrigin("nas", false));
-    catalog.call(CatalogRegistryContract.DROP_ORIGIN, new DropOrigin("nas", true));
+        FailureCode.CONFLICT,
+        CatalogRegistryContract.DROP_ORIGIN,
+        new DropOrigin("nas", AcceptedRisks.NONE));
+    catalog.call(
+        CatalogRegistryContract.DROP_ORIGIN, new DropOrigin("nas", AcceptedRisks.FORCED_REMOVAL));
   }
 
   @Test

@@ -155,7 +155,7 @@ class DeletedBucketIT {
     catalog.createBucket("photos");
     writeAndDelete("photos");
     assertThat(catalog.expectFailure(UPDATE_BUCKET, UpdateBucket.ofSoftDelete("photos", 59, false)))
-        .hasMessageContaining("--confirm-purge");
+        .hasMessageContaining("would be purged sooner");
 
     try (var commit = catalog.connect();
         var statement = commit.createStatement()) {

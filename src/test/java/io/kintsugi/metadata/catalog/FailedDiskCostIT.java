@@ -16,6 +16,7 @@ import io.kintsugi.contract.origin.CatalogRegistryContract.DropOrigin;
 import io.kintsugi.contract.origin.CatalogRegistryContract.EnqueueMoves;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginLifecycle;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -138,14 +139,15 @@ class FailedDiskCostIT {
         () ->
             assertThat(
                     catalog.expectFailure(
-                        CatalogRegistryContract.DROP_ORIGIN, new DropOrigin("o0", false)))
+                        CatalogRegistryContract.DROP_ORIGIN,
+                        new DropOrigin("o0", AcceptedRisks.NONE)))
                 .hasMessageContaining("1000 segments");
 
     assertReadsFewLocations(() -> {
       assertThat(catalog.call(CatalogOutageContract.FIND_NEEDED_ORIGINS, out).originIds())
           .containsExactly("o0");
       assertThat(catalog.call(CatalogRegistryContract.ENQUEUE_MOVES, drain).waiting()).isZero();
-      catalog.call(CatalogRegistryContract.DROP_ORIGIN, new DropOrigin("o2", false));
+      catalog.call(CatalogRegistryContract.DROP_ORIGIN, new DropOrigin("o2", AcceptedRisks.NONE));
       refused.run();
     });
 

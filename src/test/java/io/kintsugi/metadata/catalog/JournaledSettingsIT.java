@@ -50,6 +50,7 @@ import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionRule;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.contract.tree.CatalogTreeContract;
 import io.kintsugi.contract.tree.CatalogTreeContract.DropTree;
 import io.kintsugi.contract.tree.CatalogTreeContract.SaveFileRecord;
@@ -125,7 +126,7 @@ class JournaledSettingsIT {
     original.call(SAVE_DEFINITION, new SaveDefinition(definition("kept", "moved"), null, 1));
     original.call(SAVE_DRAIN, new SaveDrain("kept", DrainState.PAUSED, null));
     original.call(SAVE_DRAIN, new SaveDrain("renewed", null, null));
-    original.call(DROP_ORIGIN, new DropOrigin("dropped", false));
+    original.call(DROP_ORIGIN, new DropOrigin("dropped", AcceptedRisks.NONE));
     original.call(DELETE_BUCKET, new DeleteBucket("bucket-renewed"));
     original.createBucket("bucket-renewed");
     original.sql(
@@ -154,7 +155,7 @@ class JournaledSettingsIT {
     assertThat(rebuild(true, changesUpTo(ChangeKind.BUCKET_DELETED)))
         .noneMatch(row -> row.contains("photos"));
 
-    original.call(DROP_ORIGIN, new DropOrigin("nas", false));
+    original.call(DROP_ORIGIN, new DropOrigin("nas", AcceptedRisks.NONE));
     assertThat(rebuild(true, changesUpTo(ChangeKind.ORIGIN_DROPPED))).isEmpty();
   }
 

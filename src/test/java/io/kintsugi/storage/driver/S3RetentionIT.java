@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.origin.OriginFinding;
 import io.kintsugi.contract.origin.OriginFinding.Status;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.Secret;
 import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.OriginMarker;
@@ -193,6 +194,8 @@ class S3RetentionIT {
       admin.putBucketLifecycleConfiguration(
           request -> request.bucket(bucket).lifecycleConfiguration(c -> c.rules(rule)));
       assertThat(inspect(driver)).containsExactly(Status.OK, expected);
+      assertThat(driver.inspectRetention(true).getLast().risk())
+          .isEqualTo(expected == Status.PROBLEM ? Risk.EXPIRING_ORIGIN : null);
     }
   }
 

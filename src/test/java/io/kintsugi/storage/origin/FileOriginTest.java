@@ -41,6 +41,7 @@ import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
 import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
 import io.kintsugi.contract.origin.OriginRole;
 import io.kintsugi.contract.origin.PlacementStrategy;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.contract.tree.TreeContract;
 import io.kintsugi.contract.tree.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.tree.TreeContract.Tree;
@@ -179,7 +180,8 @@ class FileOriginTest {
             fixture.request(
                 OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("nas", DrainAction.START)),
         "is a file origin");
-    fixture.request(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("nas", false));
+    fixture.request(
+        OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("nas", AcceptedRisks.NONE));
     assertThat(
             fixture
                 .request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins())
@@ -295,11 +297,15 @@ class FileOriginTest {
     assertThat(find("a").sizeBytes()).isEqualTo(3);
     assertFails(
         CONFLICT,
-        () -> fixture.request(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("nas", true)),
+        () ->
+            fixture.request(
+                OriginRegistryContract.REMOVE_ORIGIN,
+                new RemoveOrigin("nas", AcceptedRisks.FORCED_REMOVAL)),
         "configuration");
     // Every change reloads all definitions from the catalog.
     create("box", Files.createDirectories(fixture.root("box")));
-    fixture.request(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("box", false));
+    fixture.request(
+        OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("box", AcceptedRisks.NONE));
     fixture.request(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin("disk-1", PRIORITY));
     assertThat(state().id()).isEqualTo("nas");
     fixture.request(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin("nas", PRIORITY));

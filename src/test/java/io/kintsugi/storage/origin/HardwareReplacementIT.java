@@ -27,6 +27,8 @@ import io.kintsugi.contract.origin.OriginRegistryContract.ChangeOrigin;
 import io.kintsugi.contract.origin.OriginRegistryContract.DrainOrigin;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginChange;
 import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
+import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.format.JournalFileName;
@@ -62,6 +64,21 @@ class HardwareReplacementIT {
   @AfterEach
   void stop() {
     cluster.close();
+  }
+
+  @Test
+  void twoNodesCannotEachDrainOneOfTheLastTwoDisks() throws IOException {
+    var n2 = cluster.start("n2", "a");
+    n1.call(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("n1-b", DrainAction.START));
+    var first =
+        n1.send(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("n1-a", DrainAction.START));
+    var second =
+        n2.send(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("n2-a", DrainAction.START));
+
+    await().atMost(TIMEOUT).until(() -> first.isComplete() && second.isComplete());
+    assertThat(first.succeeded()).isNotEqualTo(second.succeeded());
+    assertThat(Risk.refusedBy(first.failed() ? first.cause() : second.cause()))
+        .isEqualTo(Risk.WRITES_STOP);
   }
 
   /// @param disks origin ids and directories in turn
@@ -158,7 +175,9 @@ class HardwareReplacementIT {
 
   @Test
   void removedDiskReturnsOnlyOnRequest() throws IOException {
-    n1.call(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("n1-b", true));
+    n1.call(
+        OriginRegistryContract.REMOVE_ORIGIN,
+        new RemoveOrigin("n1-b", AcceptedRisks.FORCED_REMOVAL));
     cluster.setFence(FenceCode.READY);
     assertUses(n1, "n1-a", "a");
     n1.stop();

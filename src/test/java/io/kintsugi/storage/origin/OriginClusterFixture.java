@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static java.util.stream.Collectors.toMap;
 
 import io.kintsugi.common.verticle.FeatureVerticle;
+import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.BeginRebuild;
@@ -14,10 +15,12 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.RestoreTables;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
+import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract.DropNode;
 import io.kintsugi.contract.catalog.CatalogNodeContract.RecordNodes;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.metadata.JournalContract;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -33,6 +36,8 @@ import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
+import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.tree.CatalogTreeContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
@@ -78,6 +83,12 @@ final class OriginClusterFixture implements AutoCloseable {
           CatalogRegistryContract.LIST_DRAINS,
           CatalogRegistryContract.SAVE_DRAIN,
           CatalogRegistryContract.COUNT_USAGE,
+          CatalogRegistryContract.COUNT_DEPENDENT_DATA,
+          CatalogContract.LIST_BUCKETS,
+          CatalogTreeContract.LOAD_TREES,
+          CatalogPolicyContract.LIST_POLICY_ROWS,
+          CatalogLeaseContract.ACQUIRE_LEASE,
+          CatalogLeaseContract.RELEASE_LEASE,
           CatalogRegistryContract.DROP_ORIGIN,
           CatalogRegistryContract.GET_HEALTH_OVERRIDE,
           CatalogRegistryContract.SAVE_HEALTH_OVERRIDE);
@@ -252,7 +263,8 @@ final class OriginClusterFixture implements AutoCloseable {
   /// Does what `nodes remove --force` does.
   void removeNode(String name, String... originIds) {
     for (var id : originIds) {
-      catalog.call(CatalogRegistryContract.DROP_ORIGIN, new DropOrigin(id, true));
+      catalog.call(
+          CatalogRegistryContract.DROP_ORIGIN, new DropOrigin(id, AcceptedRisks.FORCED_REMOVAL));
     }
     catalog.call(CatalogNodeContract.DROP_NODE, new DropNode(name));
   }

@@ -20,6 +20,7 @@ import io.kintsugi.contract.origin.OriginRegistryContract.DrainOrigin;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginChange;
 import io.kintsugi.contract.origin.OriginRegistryContract.Rebalance;
 import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.format.OriginMarker;
@@ -177,7 +178,11 @@ class OriginCommandMatrixTest {
         case "force unhealthy" ->
             fixture.request(
                 OriginHealthContract.FORCE_HEALTH,
-                new ForceHealth(id, HealthStatus.UNHEALTHY, Instant.now().plusSeconds(600)));
+                new ForceHealth(
+                    id,
+                    HealthStatus.UNHEALTHY,
+                    Instant.now().plusSeconds(600),
+                    OriginFixture.STOPPED_WRITES));
         case "force measured" ->
             fixture.request(OriginHealthContract.FORCE_HEALTH, new ForceHealth(id, null, null));
         case "replace" -> fixture.replace(id);
@@ -191,7 +196,8 @@ class OriginCommandMatrixTest {
                 JsonObject.of("path", Files.createDirectory(fixture.root(id + "-new")).toString()));
         case "drain" ->
             fixture.request(
-                OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin(id, DrainAction.START));
+                OriginRegistryContract.DRAIN_ORIGIN,
+                new DrainOrigin(id, DrainAction.START, OriginFixture.STOPPED_WRITES));
         case "cancel" ->
             fixture.request(
                 OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin(id, DrainAction.CANCEL));
@@ -199,7 +205,12 @@ class OriginCommandMatrixTest {
             fixture.request(OriginRegistryContract.REBALANCE, new Rebalance(id, DrainAction.START));
         case "remove", "remove --force" ->
             fixture.request(
-                OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin(id, step.endsWith("force")));
+                OriginRegistryContract.REMOVE_ORIGIN,
+                new RemoveOrigin(
+                    id,
+                    step.endsWith("force")
+                        ? AcceptedRisks.FORCED_REMOVAL
+                        : OriginFixture.STOPPED_WRITES));
         case "fill" -> change(id, "reserveBytes", 1L << 50);
         case "safe-mode" ->
             fixture.request(
@@ -236,6 +247,8 @@ class OriginCommandMatrixTest {
 
   private void change(String id, String member, Object value) throws Exception {
     var change = JsonCodec.decode(JsonObject.of(member, value).encode(), OriginChange.class);
-    fixture.request(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin(id, change));
+    fixture.request(
+        OriginRegistryContract.CHANGE_ORIGIN,
+        new ChangeOrigin(id, change, OriginFixture.STOPPED_WRITES));
   }
 }

@@ -1,5 +1,7 @@
 package io.kintsugi.storage.origin;
 
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.BucketList;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRow;
@@ -9,6 +11,7 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.CatalogRegistryContract;
 import io.kintsugi.contract.origin.CatalogRegistryContract.DefinitionList;
 import io.kintsugi.contract.origin.CatalogRegistryContract.DefinitionRow;
+import io.kintsugi.contract.origin.CatalogRegistryContract.DependentData;
 import io.kintsugi.contract.origin.CatalogRegistryContract.Drain;
 import io.kintsugi.contract.origin.CatalogRegistryContract.DrainList;
 import io.kintsugi.contract.origin.CatalogRegistryContract.DropOrigin;
@@ -22,6 +25,9 @@ import io.kintsugi.contract.origin.CatalogRegistryContract.SaveDrain;
 import io.kintsugi.contract.origin.CatalogRegistryContract.UsageList;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.contract.origin.SpaceUsage;
+import io.kintsugi.contract.risk.Risk;
+import io.kintsugi.contract.tree.CatalogTreeContract;
+import io.kintsugi.contract.tree.CatalogTreeContract.LoadedTrees;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
@@ -72,6 +78,15 @@ final class OriginFakeRegistry {
         request ->
             Future.all(request.definitions().stream().map(this::save).toList())
                 .map(saved -> new DefinitionList(saved.list())));
+    bus.handle(
+        CatalogRegistryContract.COUNT_DEPENDENT_DATA,
+        _ -> Future.succeededFuture(DependentData.NONE));
+    bus.handle(
+        CatalogContract.LIST_BUCKETS,
+        _ -> Future.succeededFuture(new BucketList(List.of(), Map.of())));
+    bus.handle(
+        CatalogTreeContract.LOAD_TREES,
+        _ -> Future.succeededFuture(new LoadedTrees(List.of(), List.of())));
     bus.handle(CatalogRegistryContract.DROP_ORIGIN, this::drop);
     bus.handle(CatalogRegistryContract.LIST_DRAINS, _ -> Future.succeededFuture(drains()));
     bus.handle(CatalogRegistryContract.SAVE_DRAIN, this::save);
@@ -123,10 +138,11 @@ final class OriginFakeRegistry {
   private Future<OriginDropped> drop(DropOrigin request) {
     var id = request.originId();
     long segments = usages.getOrDefault(id, SpaceUsage.NONE).segments();
-    if (segments > 0 && !request.force()) {
+    if (segments > 0 && !request.givesUpShards()) {
       return Future.failedFuture(
-          KintsugiException.of(
-              FailureCode.CONFLICT, segments + " segments", "segments", "" + segments));
+          Risk.LOWER_PROTECTION
+              .refusal(segments + " segments")
+              .withDetails(Map.of("segments", "" + segments)));
     }
     definitions.remove(id);
     drains.remove(id);

@@ -49,6 +49,8 @@ import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
 import io.kintsugi.contract.origin.OriginRole;
 import io.kintsugi.contract.origin.PoolConfig;
+import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.contract.tree.CatalogTreeContract;
 import io.kintsugi.contract.tree.CatalogTreeContract.FileRoot;
 import io.kintsugi.core.FailureCode;
@@ -66,6 +68,7 @@ import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.local.LocalDriver;
 import io.kintsugi.storage.origin.config.OriginAccessConfig;
 import io.kintsugi.storage.origin.config.OriginConfig;
+import io.kintsugi.testing.FakeLeases;
 import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
@@ -100,6 +103,10 @@ import org.jspecify.annotations.Nullable;
 public final class OriginFixture {
   static final String CLUSTER = "c".repeat(32);
   static final Instant CREATED = Instant.parse("2026-01-01T00:00:00Z");
+
+  /// Lets a test take the last origins out of service.
+  static final AcceptedRisks STOPPED_WRITES = AcceptedRisks.of(Risk.WRITES_STOP);
+
   private static final int PIECE_BYTES = 100_000;
 
   /// Long enough that only a hang reaches it.
@@ -197,6 +204,7 @@ public final class OriginFixture {
                     : Future.failedFuture(
                         KintsugiException.of(FailureCode.UNAVAILABLE, "taken over")));
           });
+      new FakeLeases().register(bus);
       sessions.registerHandlers(bus);
       bus.handle(
           CatalogHealContract.REPORT_DAMAGE,

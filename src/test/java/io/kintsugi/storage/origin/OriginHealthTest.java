@@ -81,7 +81,9 @@ class OriginHealthTest {
 
   private OriginHealth force(String id, @Nullable HealthStatus state, @Nullable Instant until)
       throws Exception {
-    return fixture.request(OriginHealthContract.FORCE_HEALTH, new ForceHealth(id, state, until));
+    return fixture.request(
+        OriginHealthContract.FORCE_HEALTH,
+        new ForceHealth(id, state, until, OriginFixture.STOPPED_WRITES));
   }
 
   private static BreakerStats breaker(OriginHealth health, String operation) {
@@ -299,7 +301,9 @@ class OriginHealthTest {
     var change =
         new OriginChange(
             null, null, null, enabled, null, null, null, null, null, null, null, null, null, null);
-    fixture.request(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin("disk-1", change));
+    fixture.request(
+        OriginRegistryContract.CHANGE_ORIGIN,
+        new ChangeOrigin("disk-1", change, OriginFixture.STOPPED_WRITES));
   }
 
   @Test

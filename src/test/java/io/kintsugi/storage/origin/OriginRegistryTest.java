@@ -39,6 +39,8 @@ import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
 import io.kintsugi.contract.origin.OriginRegistryContract.RestoreOrigins;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.origin.SpaceUsage;
+import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.format.OriginMarker;
@@ -91,7 +93,9 @@ class OriginRegistryTest {
   }
 
   private OriginView change(String id, OriginChange change) throws Exception {
-    return fixture.request(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin(id, change));
+    return fixture.request(
+        OriginRegistryContract.CHANGE_ORIGIN,
+        new ChangeOrigin(id, change, OriginFixture.STOPPED_WRITES));
   }
 
   private List<String> ids() throws Exception {
@@ -285,18 +289,21 @@ class OriginRegistryTest {
         CONFLICT,
         () ->
             fixture.request(
-                OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", false)),
+                OriginRegistryContract.REMOVE_ORIGIN,
+                new RemoveOrigin("disk-2", AcceptedRisks.NONE)),
         "it holds no shards, but can receive some");
     fixture.registry.usages.put("disk-2", new SpaceUsage(300, 0, 3));
     assertFails(
         CONFLICT,
         () ->
             fixture.request(
-                OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", false)),
+                OriginRegistryContract.REMOVE_ORIGIN,
+                new RemoveOrigin("disk-2", AcceptedRisks.NONE)),
         "in use");
     var drain =
         fixture.request(
-            OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-2", DrainAction.START));
+            OriginRegistryContract.DRAIN_ORIGIN,
+            new DrainOrigin("disk-2", DrainAction.START, OriginFixture.STOPPED_WRITES));
     assertThat(drain.state()).isEqualTo(DrainState.RUNNING);
     assertThat(drain.segmentsLeft()).isEqualTo(3);
     assertThat(fixture.state("disk-2").flags()).contains(OriginState.DRAINING);
@@ -313,7 +320,8 @@ class OriginRegistryTest {
         CONFLICT,
         () ->
             fixture.request(
-                OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", false)),
+                OriginRegistryContract.REMOVE_ORIGIN,
+                new RemoveOrigin("disk-2", AcceptedRisks.NONE)),
         "3 segments");
     fixture.registry.usages.clear();
     fixture.journalRepairFails = true;
@@ -321,11 +329,13 @@ class OriginRegistryTest {
         CONFLICT,
         () ->
             fixture.request(
-                OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", false)),
+                OriginRegistryContract.REMOVE_ORIGIN,
+                new RemoveOrigin("disk-2", AcceptedRisks.NONE)),
         "the journal is not yet on the remaining origins");
     fixture.journalRepairFails = false;
     var removed =
-        fixture.request(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", false));
+        fixture.request(
+            OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", AcceptedRisks.NONE));
     assertThat(removed.segments()).isZero();
     assertThat(ids()).containsExactly("disk-1");
     assertFails(CONFLICT, () -> create(local("disk-2")), "removed");
@@ -353,14 +363,19 @@ class OriginRegistryTest {
         CONFLICT,
         () ->
             fixture.request(
-                OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-9", false)),
+                OriginRegistryContract.REMOVE_ORIGIN,
+                new RemoveOrigin("disk-9", AcceptedRisks.NONE)),
         "3 segments");
-    fixture.request(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-9", true));
+    fixture.request(
+        OriginRegistryContract.REMOVE_ORIGIN,
+        new RemoveOrigin("disk-9", AcceptedRisks.FORCED_REMOVAL));
     assertThat(fixture.rows.get("disk-9").state()).isEqualTo(OriginLifecycle.REMOVED);
     assertFails(
         NOT_FOUND,
         () ->
-            fixture.request(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-9", true)),
+            fixture.request(
+                OriginRegistryContract.REMOVE_ORIGIN,
+                new RemoveOrigin("disk-9", AcceptedRisks.FORCED_REMOVAL)),
         "disk-9");
   }
 
@@ -368,7 +383,8 @@ class OriginRegistryTest {
   void drainSurvivesRestartAndCanBeCancelled() throws Exception {
     var first = fixture.origin("disk-1").start();
     fixture.request(
-        OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-1", DrainAction.START));
+        OriginRegistryContract.DRAIN_ORIGIN,
+        new DrainOrigin("disk-1", DrainAction.START, OriginFixture.STOPPED_WRITES));
     fixture.stop(first);
     fixture.start();
     assertThat(fixture.state("disk-1").flags()).contains(OriginState.DRAINING);
@@ -387,7 +403,9 @@ class OriginRegistryTest {
     fixture.write("disk-2", shards, 0);
     fixture.writePacked("disk-2", ShardFiles.of(ShardFiles.writeId(2)), 0);
     assertThat(threads("origin-disk-2")).isPositive();
-    fixture.request(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", true));
+    fixture.request(
+        OriginRegistryContract.REMOVE_ORIGIN,
+        new RemoveOrigin("disk-2", AcceptedRisks.FORCED_REMOVAL));
     await().untilAsserted(() -> assertThat(threads("origin-disk-2")).isZero());
     await().untilAsserted(() -> assertThat(descriptors("disk-2")).isZero());
     assertFails(NOT_FOUND, () -> fixture.check("disk-2"), "disk-2");
@@ -443,9 +461,11 @@ class OriginRegistryTest {
     fixture.origin("disk-1").start();
     var pool =
         fixture.request(
-            OriginRegistryContract.CHANGE_POOL, new ChangePool(null, null, 100L, null, null));
+            OriginRegistryContract.CHANGE_POOL,
+            new ChangePool(null, null, 100L, null, null, AcceptedRisks.of(Risk.WRITES_STOP)));
     assertThat(pool.healthCheckIntervalMillis()).isEqualTo(100);
-    var never = new ChangePool(null, null, Long.MAX_VALUE, null, null);
+    var never =
+        new ChangePool(null, null, Long.MAX_VALUE, null, null, AcceptedRisks.of(Risk.WRITES_STOP));
     assertFails(
         INVALID_REQUEST, () -> fixture.request(OriginRegistryContract.CHANGE_POOL, never), "24h");
     create(local("disk-2"));
@@ -470,7 +490,8 @@ class OriginRegistryTest {
 
   private static ChangePool pool(
       @Nullable PlacementStrategy strategy, @Nullable Boolean failover, @Nullable Integer healthy) {
-    return new ChangePool(strategy, null, null, failover, healthy);
+    return new ChangePool(
+        strategy, null, null, failover, healthy, AcceptedRisks.of(Risk.WRITES_STOP));
   }
 
   @Test
@@ -508,7 +529,8 @@ class OriginRegistryTest {
   void explanationGivesReasonPerOrigin() throws Exception {
     fixture.origin("disk-1", "costPerGb", 0.5).origin("disk-2", "costPerGb", 0.1).start();
     fixture.request(
-        OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-1", DrainAction.START));
+        OriginRegistryContract.DRAIN_ORIGIN,
+        new DrainOrigin("disk-1", DrainAction.START, OriginFixture.STOPPED_WRITES));
     var found =
         fixture.request(
             OriginRegistryContract.EXPLAIN_PLACEMENT,

@@ -15,6 +15,10 @@ import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.ChangeOrigin;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginChange;
+import io.kintsugi.contract.origin.PlacementStrategy;
+import io.kintsugi.contract.origin.PoolConfig;
+import io.kintsugi.contract.risk.Risk;
+import io.kintsugi.core.JsonCodec;
 import io.kintsugi.storage.driver.local.LocalDriver;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
@@ -126,7 +130,9 @@ class OriginReloadTest {
     var change =
         new OriginChange(
             null, null, null, false, null, null, null, null, null, null, null, null, null, null);
-    fixture.request(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin("disk-2", change));
+    fixture.request(
+        OriginRegistryContract.CHANGE_ORIGIN,
+        new ChangeOrigin("disk-2", change, OriginFixture.STOPPED_WRITES));
     var before = describeStates();
     file().origin("disk-1").origin("disk-2", "priority", 7).reload();
     assertThat(describeStates()).isEqualTo(before);
@@ -181,12 +187,28 @@ class OriginReloadTest {
       }
       return new LocalDriver(path);
     });
-    file().origin("disk-1", "enabled", false).reload();
-    file().origin("disk-1").reload();
+    file().origin("disk-1", "enabled", false).origin("disk-2").reload();
+    file().origin("disk-1").origin("disk-2").reload();
     assertThat(fixture.state("disk-1").flags()).contains(OriginState.MISCONFIGURED);
     broken.set(false);
     fixture.reload();
     await().until(() -> fixture.state("disk-1").online());
+  }
+
+  @Test
+  void fileThatWouldStopWritesIsRefused() throws Exception {
+    file().origin("disk-1").origin("disk-2").start();
+    file().origin("disk-1").origin("disk-2", "writeEnabled", false);
+    assertThatThrownBy(fixture::reload).extracting(Risk::refusedBy).isEqualTo(Risk.WRITES_STOP);
+
+    file().origin("disk-1").origin("disk-2");
+    fixture.with(
+        "pool",
+        new JsonObject(
+            JsonCodec.encodeToString(
+                new PoolConfig(PlacementStrategy.ROUND_ROBIN, 1, 30_000, true, 20))));
+    assertThatThrownBy(fixture::reload).hasMessageContaining("requires 20 healthy origins");
+    assertThat(fixture.state("disk-2").writable()).isTrue();
   }
 
   @Test

@@ -6,10 +6,12 @@ import io.kintsugi.contract.catalog.CatalogContract.SoftDeleteChange;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.origin.PlacementStrategy;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import io.kintsugi.metadata.catalog.object.VersioningMode;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.regex.Pattern;
@@ -105,12 +107,12 @@ public final class BucketValidator {
       change = "layout %s would replace the copies on every origin".formatted(layout);
     }
     if (change != null) {
-      throw KintsugiException.conflict(
-          ("Cannot lower the protection of bucket %s without confirmation: %s, and existing objects"
-                  + " are re-encoded. Repeat with --confirm-lower-protection (REST:"
-                  + " confirm_lower_protection).")
-              .formatted(bucket.name(), change),
-          FailureReason.LOWERS_PROTECTION);
+      throw Risk.LOWER_PROTECTION
+          .refusal(
+              "Cannot lower the protection of bucket %s: %s, and its %d versions would be re-encoded."
+                  .formatted(bucket.name(), change, bucket.usage().storedVersions()))
+          .withDetails(
+              Map.of(FailureReason.DETAIL_NAME, FailureReason.LOWERS_PROTECTION.toString()));
     }
   }
 
@@ -119,8 +121,8 @@ public final class BucketValidator {
     boolean shortens =
         change != null && !change.confirmed() && change.seconds() < bucket.softDeleteSeconds();
     if (shortens && retained > 0) {
-      throw KintsugiException.conflict(
-          "Cannot shorten the soft delete of bucket %s without confirmation: its %s retained versions would be purged sooner. Repeat with --confirm-purge (REST: confirm_purge)."
+      throw Risk.PURGE.refusal(
+          "Cannot shorten the soft delete of bucket %s: its %s retained versions would be purged sooner."
               .formatted(bucket.name(), retained));
     }
   }

@@ -34,6 +34,10 @@ public final class CatalogOriginHandlers {
     registerIdentities(dispatcher, databases, origins, usage);
     registerRegistry(dispatcher, databases, usage);
     registerOutages(dispatcher, databases, counters);
+    dispatcher.handle(
+        CatalogRegistryContract.COUNT_DEPENDENT_DATA,
+        CHECK_FENCE,
+        request -> DependentDataQuery.count(counters, request));
     var traffic = new OriginTrafficRepository(databases.general());
     dispatcher.handle(CatalogTrafficContract.LOAD_TRAFFIC, CHECK_FENCE, traffic::load);
     dispatcher.handle(CatalogTrafficContract.SAVE_TRAFFIC, CHECK_FENCE, traffic::save);

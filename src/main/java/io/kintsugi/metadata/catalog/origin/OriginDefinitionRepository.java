@@ -10,6 +10,7 @@ import io.kintsugi.contract.origin.CatalogRegistryContract.SaveDefinition;
 import io.kintsugi.contract.origin.CatalogRegistryContract.SaveDefinitions;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginLifecycle;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
@@ -195,22 +196,28 @@ public final class OriginDefinitionRepository {
   public Future<OriginDropped> drop(DropOrigin request) {
     var id = request.originId();
     return db.inTransaction(tx ->
-        // Serialize removals, so that two origins cannot each rely on the other's copies.
-        Database.run(tx, "SELECT FROM origin ORDER BY origin_id FOR UPDATE")
+        DependentDataQuery.lockOrigins(tx)
+            .compose(_ ->
+                request.givesUpShards()
+                    ? DependentDataQuery.requireNoLoss(tx, "remove", id, request.accepted())
+                    : Future.succeededFuture())
+            .compose(_ -> Database.run(tx, "SELECT FROM origin ORDER BY origin_id FOR UPDATE"))
             .compose(_ -> requireNoTree(tx, request))
             .compose(_ -> countSoleCopies(tx, id))
             .compose(segments -> {
-              if (segments > 0 && !request.force()) {
-                throw KintsugiException.conflict(
+              if (segments > 0 && !request.givesUpShards()) {
+                throw Risk.LOWER_PROTECTION
+                    .refusal(
                         "Cannot remove the origin: %d segments still have a shard on %s"
-                            .formatted(segments, id),
-                        FailureReason.ORIGIN)
+                            .formatted(segments, id))
                     .withDetails(
                         Map.of(
+                            FailureReason.DETAIL_NAME,
+                            FailureReason.ORIGIN.toString(),
                             "segments",
                             Long.toString(segments),
                             "hint",
-                            "Drain the origin first with 'kintsugi origins drain %s --watch', or use --force (REST: force=true) if its data is lost."
+                            "Drain the origin first with 'kintsugi origins drain %s --watch'."
                                 .formatted(id)));
               }
               var removed = new OriginReference(id);
@@ -233,15 +240,17 @@ public final class OriginDefinitionRepository {
   private static Future<?> requireNoTree(SqlConnection tx, DropOrigin request) {
     return TreeRepository.findNamesByOrigin(tx, request.originId())
         .map(names -> {
-          if (!names.isEmpty() && !request.force()) {
-            throw KintsugiException.conflict(
+          if (!names.isEmpty() && !request.accepted().contains(Risk.UNREADABLE_DATA)) {
+            throw Risk.UNREADABLE_DATA
+                .refusal(
                     "Cannot remove origin %s: it is used by the trees %s"
-                        .formatted(request.originId(), String.join(", ", names)),
-                    FailureReason.ORIGIN)
+                        .formatted(request.originId(), String.join(", ", names)))
                 .withDetails(
                     Map.of(
+                        FailureReason.DETAIL_NAME,
+                        FailureReason.ORIGIN.toString(),
                         "hint",
-                        "Remove it from their sources with 'kintsugi trees add BUCKET ORIGIN...' first, or use --force (REST: force=true)."));
+                        "Remove it from their sources with 'kintsugi trees add BUCKET ORIGIN...' first."));
           }
           return names;
         });

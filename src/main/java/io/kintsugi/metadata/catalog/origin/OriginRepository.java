@@ -27,55 +27,12 @@ import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.HexFormat;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Stores the cluster id and the lifecycle state and incarnation of each origin.
 public final class OriginRepository {
   private static final String COLUMNS =
       "origin_id, kind, path, state, incarnation, created, encrypted";
-
-  /// Counts live segments that are readable now but would not be without origin `$1`. Readability
-  /// is evaluated twice: with all shards, and without those that are damaged or marked lost.
-  /// Origins that are only down count as available. The scan is skipped if there is no other outage
-  /// and no open heal task, and reads only the segments that the counters do not show to be safe.
-  private static final String COUNT_DEPENDENT_SEGMENTS =
-      """
-      WITH risk AS (
-        SELECT count(DISTINCT shard) FILTER (WHERE stays) < k AS without_damage
-          FROM (SELECT *, origin_id <> $1 AND marked_lost IS NOT TRUE AS stays
-                  FROM counted_copy LEFT JOIN origin_outage USING (origin_id)) c
-         GROUP BY placement_id, k HAVING bool_or(origin_id = $1) AND count(DISTINCT shard) >= k
-           AND count(DISTINCT shard) FILTER (WHERE stays AND NOT damaged) < k
-      ), suspect AS (
-        TABLE uncounted_segment
-        UNION SELECT write_id FROM segment WHERE EXISTS (SELECT FROM risk WHERE without_damage)
-        UNION SELECT (SELECT write_id FROM heal_task WHERE task_id = d.task_id) FROM heal_damage d
-               WHERE origin_id <> $1 AND evidence <> 'ABSENT' AND EXISTS (TABLE risk)
-      ), shard AS (
-        SELECT l.write_id, l.shard_index, s.k, l.origin_id <> $1 AS other,
-               NOT EXISTS (SELECT FROM origin_outage a
-                            WHERE a.origin_id = l.origin_id AND a.origin_id <> $1 AND a.marked_lost)
-           AND NOT EXISTS (SELECT FROM heal_task t JOIN heal_damage d USING (task_id)
-                            WHERE t.write_id = l.write_id AND t.state = 'open'
-                              AND d.shard_index = l.shard_index AND d.attempt_id = l.attempt_id
-                              AND d.evidence IN ('MISSING', 'CORRUPT', 'STALE')
-                              AND NOT d.manifest_only) AS intact
-          FROM suspect x, LATERAL (SELECT * FROM segment WHERE write_id = x.write_id OFFSET 0) s,
-               LATERAL (SELECT * FROM location WHERE write_id = s.write_id OFFSET 0) l
-               JOIN origin o USING (origin_id)
-         WHERE s.live AND s.m > 0 AND (EXISTS (SELECT FROM origin_outage WHERE origin_id <> $1)
-                                       OR EXISTS (SELECT FROM heal_task WHERE state = 'open'))
-           AND %s OFFSET 0
-      )
-      SELECT count(*) FROM (
-        SELECT FROM shard GROUP BY write_id, k
-        HAVING (count(DISTINCT shard_index) >= k
-                AND count(DISTINCT shard_index) FILTER (WHERE other) < k)
-            OR (count(DISTINCT shard_index) FILTER (WHERE intact) >= k
-                AND count(DISTINCT shard_index) FILTER (WHERE intact AND other) < k)) x
-      """
-          .formatted(OriginOutageRepository.IS_VALID_LOCATION);
 
   private final Database db;
   private final RuntimeEnvironment env;
@@ -123,10 +80,12 @@ public final class OriginRepository {
 
   public Future<OriginRow> save(SaveOriginRow request) {
     return db.inTransaction(tx ->
-        Database.run(
-                tx,
-                "SELECT " + COLUMNS + " FROM origin WHERE origin_id = $1 FOR UPDATE",
-                request.originId())
+        DependentDataQuery.lockOrigins(tx)
+            .compose(_ ->
+                Database.run(
+                    tx,
+                    "SELECT " + COLUMNS + " FROM origin WHERE origin_id = $1 FOR UPDATE",
+                    request.originId()))
             .compose(rows -> {
               var current = rows.size() == 0 ? null : toOrigin(rows.iterator().next());
               return switch (SaveAction.decide(current, request)) {
@@ -156,8 +115,8 @@ public final class OriginRepository {
             .map(new EmptyResponse()));
   }
 
-  /// A new incarnation invalidates all shards on the origin. Rejects it if that would make objects
-  /// unreadable, since the original disk may merely be unmounted.
+  /// A new incarnation invalidates all shards on the origin. Rejects it if that would lose objects,
+  /// since the original disk may merely be unmounted.
   private static Future<?> requireReplaceable(
       SqlConnection tx, @Nullable OriginRow current, SaveOriginRow request) {
     boolean replaced =
@@ -165,25 +124,7 @@ public final class OriginRepository {
             && current.state() == OriginLifecycle.READY
             && !current.incarnation().equals(request.incarnation());
     return replaced
-        ? Database.run(tx, COUNT_DEPENDENT_SEGMENTS, request.originId())
-            .map(rows -> {
-              long segments = rows.iterator().next().getLong(0);
-              if (segments > 0) {
-                throw KintsugiException.conflict(
-                        "Cannot replace origin %s: %d segments would be lost permanently"
-                            .formatted(request.originId(), segments),
-                        FailureReason.ORIGIN)
-                    .withDetails(
-                        Map.of(
-                            "segments",
-                            Long.toString(segments),
-                            "hint",
-                            "Check that the correct disks are mounted. If this disk is lost, remove"
-                                + " the origin with --force (REST: force=true) and add the new disk"
-                                + " under another id."));
-              }
-              return null;
-            })
+        ? DependentDataQuery.requireNoLoss(tx, "replace", request.originId(), request.accepted())
         : Future.succeededFuture();
   }
 

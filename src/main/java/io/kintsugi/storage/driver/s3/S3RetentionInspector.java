@@ -3,6 +3,7 @@ package io.kintsugi.storage.driver.s3;
 import io.kintsugi.common.s3client.S3ClientRequest;
 import io.kintsugi.common.s3client.S3ResponseParser;
 import io.kintsugi.contract.origin.OriginFinding;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.ShardOriginFiles;
 import java.io.IOException;
@@ -103,11 +104,12 @@ final class S3RetentionInspector {
               && !ONLINE_CLASSES.containsAll(List.of(rule.get(TRANSITION).split(",", -1)));
       if ((expires || archives) && coversOurFiles(rule)) {
         return OriginFinding.problem(
-            "The bucket's lifecycle rule \"%s\" %s files of this origin, which loses their shards."
-                    .formatted(
-                        bucket.settings().sanitize(rule.getOrDefault("ID", "")),
-                        expires ? "expires" : "archives")
-                + " Remove the rule, or limit it to another prefix.");
+                "The bucket's lifecycle rule \"%s\" %s files of this origin, which loses their shards."
+                        .formatted(
+                            bucket.settings().sanitize(rule.getOrDefault("ID", "")),
+                            expires ? "expires" : "archives")
+                    + " Remove the rule, or limit it to another prefix.")
+            .withRisk(Risk.EXPIRING_ORIGIN);
       }
     }
     return OriginFinding.ok("No lifecycle rule expires or archives files of this origin.");

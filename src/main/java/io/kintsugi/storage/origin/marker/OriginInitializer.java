@@ -12,6 +12,7 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginLifecycle;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
@@ -167,8 +168,9 @@ public final class OriginInitializer {
   }
 
   /// Initializes a blank origin with a new incarnation.
-  public Future<Ownership> replace() {
+  public Future<Ownership> replace(AcceptedRisks accepted) {
     return loadCatalogState()
+        .map(loaded -> new Attempt(loaded.cluster(), loaded.row(), loaded.cached(), accepted))
         .compose(attempt -> advance(attempt, OriginMarkerPolicy::firstReplacementStep, MAX_STEPS));
   }
 
@@ -212,7 +214,13 @@ public final class OriginInitializer {
   }
 
   /// @param cached whether `cluster` may be long outdated
-  private record Attempt(Cluster cluster, @Nullable OriginRow row, boolean cached) {
+  /// @param accepted the risks of a replacement that the operator has accepted
+  private record Attempt(
+      Cluster cluster, @Nullable OriginRow row, boolean cached, AcceptedRisks accepted) {
+    Attempt(Cluster cluster, @Nullable OriginRow row, boolean cached) {
+      this(cluster, row, cached, AcceptedRisks.NONE);
+    }
+
     /// An empty catalog is about to be rebuilt from whatever store its origins hold.
     boolean belongsToStore(OriginMarker marker) {
       return cluster.clusterId().equals(marker.clusterId())
@@ -400,7 +408,8 @@ public final class OriginInitializer {
                 state,
                 incarnation,
                 row == null ? null : row.incarnation(),
-                keyState.mustEncrypt()))
+                keyState.mustEncrypt(),
+                attempt.accepted()))
         .map(saved -> new Attempt(attempt.cluster(), saved, attempt.cached()));
   }
 

@@ -140,7 +140,7 @@ public final class OriginMarkerPolicy {
     if (row != null && row.state() == OriginLifecycle.READY) {
       return new Step.Finish(
           MarkerState.BLANK,
-          "the marker is missing; if this is a new disk, run 'kintsugi origins replace %s'"
+          "the marker is missing; mount its disk, or only if that is gone and this is a new one, run 'kintsugi origins replace %s'"
               .formatted(facts.originId()));
     }
     if (content != RootContent.EMPTY) {

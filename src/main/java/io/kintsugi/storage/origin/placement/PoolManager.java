@@ -2,6 +2,7 @@ package io.kintsugi.storage.origin.placement;
 
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.journal.StoredPolicyCodec;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.ListPolicyRows;
@@ -29,18 +30,22 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.storage.origin.config.PoolConstraints;
 import io.kintsugi.storage.origin.registry.OriginRegistry;
 import io.kintsugi.storage.origin.registry.OriginViewBuilder;
+import io.kintsugi.storage.origin.registry.PoolChange;
+import io.kintsugi.storage.origin.registry.PoolChangeGuard;
+import io.kintsugi.storage.origin.registry.PoolPreview;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Maintains the pool configuration and handles placement requests against the current origin
 /// states.
-public final class PoolManager {
+public final class PoolManager implements PoolChangeGuard.Placement {
   private static final Logger LOG = LoggerFactory.getLogger(PoolManager.class);
   private static final String POLICY_NAME = "pool";
   private static final Duration RELOAD_INTERVAL = Duration.ofSeconds(10);
@@ -64,10 +69,11 @@ public final class PoolManager {
     config = fromConfigFile;
   }
 
-  public void start() {
+  public void start(PoolChangeGuard guard) {
     var bus = env.bus();
     bus.handle(OriginRegistryContract.GET_POOL, _ -> view());
-    bus.handle(OriginRegistryContract.CHANGE_POOL, this::change);
+    bus.handle(OriginRegistryContract.CHANGE_POOL, request -> change(request, guard));
+    bus.handle(OriginRegistryContract.CHECK_POOL_CHANGE, guard::check);
     bus.handle(
         OriginCapacityContract.GET_POOL_SPACE,
         _ ->
@@ -91,14 +97,37 @@ public final class PoolManager {
     }
   }
 
+  /// Returns the settings to which a reloaded file would change the pool, or null if they stay.
+  public @Nullable PoolConfig findChange(PoolConfig fromConfigFile) {
+    return version == 0 && !fromConfigFile.equals(config) ? fromConfigFile : null;
+  }
+
+  @Override
+  public PoolConfig config() {
+    return config;
+  }
+
+  @Override
+  public @Nullable String findStoppedWrites(
+      PoolPreview before, PoolPreview after, List<Bucket> buckets) {
+    return WriteStopCheck.findStopped(before, after, buckets);
+  }
+
   /// Loads the configuration stored in the catalog, which overrides the configuration file.
-  private void reload() {
-    env.bus()
+  @Override
+  public Future<Void> reloadConfig() {
+    return env.bus()
         .request(CatalogPolicyContract.LIST_POLICY_ROWS, new ListPolicyRows())
-        .onSuccess(rows ->
-            rows.rows().stream()
-                .filter(row -> row.name().equals(POLICY_NAME))
-                .forEach(this::applyStored))
+        .map(rows -> {
+          rows.rows().stream()
+              .filter(row -> row.name().equals(POLICY_NAME))
+              .forEach(this::applyStored);
+          return null;
+        });
+  }
+
+  private void reload() {
+    reloadConfig()
         .onFailure(cause ->
             LOG.debug(
                 "Failed to load pool configuration error={}",
@@ -135,15 +164,19 @@ public final class PoolManager {
     }
   }
 
-  private Future<PoolConfig> change(ChangePool request) {
+  private Future<PoolConfig> change(ChangePool request, PoolChangeGuard guard) {
     var updated = PoolConstraints.merge(config, request);
     if (updated.equals(config)) {
       return Future.succeededFuture(config);
     }
+    var save = new SavePolicyRow(POLICY_NAME, StoredPolicyCodec.encode(updated), version);
+    return guard.run(
+        PoolChange.configure("change the pool", updated), request.accepted(), () -> save(save));
+  }
+
+  private Future<PoolConfig> save(SavePolicyRow request) {
     return env.bus()
-        .request(
-            CatalogPolicyContract.SAVE_POLICY_ROW,
-            new SavePolicyRow(POLICY_NAME, StoredPolicyCodec.encode(updated), version))
+        .request(CatalogPolicyContract.SAVE_POLICY_ROW, request)
         .map(row -> {
           applyStored(row);
           LOG.info("Pool configuration changed config={}", config);

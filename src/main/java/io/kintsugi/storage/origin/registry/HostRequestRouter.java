@@ -1,13 +1,17 @@
 package io.kintsugi.storage.origin.registry;
 
 import io.kintsugi.contract.origin.DrainAction;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.ReplaceOrigin;
+import io.kintsugi.contract.origin.OriginFinding;
 import io.kintsugi.contract.origin.OriginHealthContract;
 import io.kintsugi.contract.origin.OriginHealthContract.ForceHealth;
 import io.kintsugi.contract.origin.OriginHealthContract.GetOriginHealth;
+import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.DrainOrigin;
 import io.kintsugi.core.FailureCode;
@@ -16,9 +20,11 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /// Passes the requests to check, override and replace an origin to its host. If the origin has no
 /// running host, the failure names the command that helps.
@@ -26,9 +32,14 @@ public final class HostRequestRouter {
   private final RuntimeEnvironment env;
   private final OriginRegistry registry;
   private final OriginDirectory directory;
+  private final PoolChangeGuard guard;
 
   public HostRequestRouter(
-      RuntimeEnvironment env, OriginRegistry registry, OriginDirectory directory) {
+      RuntimeEnvironment env,
+      OriginRegistry registry,
+      OriginDirectory directory,
+      PoolChangeGuard guard) {
+    this.guard = guard;
     this.env = env;
     this.registry = registry;
     this.directory = directory;
@@ -37,7 +48,8 @@ public final class HostRequestRouter {
   public void registerHandlers() {
     route(OriginContract.CHECK_ORIGIN, CheckOrigin::originId);
     route(OriginHealthContract.GET_ORIGIN_HEALTH, GetOriginHealth::originId);
-    route(OriginHealthContract.FORCE_HEALTH, ForceHealth::originId);
+    env.bus().handle(OriginHealthContract.FORCE_HEALTH, this::routeOverride);
+    env.bus().handle(overrideOn(env.node()), this::override);
     env.bus().handle(OriginContract.REPLACE_ORIGIN, this::routeReplacement);
     env.bus().handle(replacementOn(env.node()), this::replace);
   }
@@ -82,15 +94,38 @@ public final class HostRequestRouter {
         .withDetails(Map.of("hint", hint.formatted(state.id())));
   }
 
+  private static RpcMethod<ForceHealth, OriginHealth> overrideOn(String node) {
+    return OriginHealthContract.FORCE_HEALTH.at(RegistryRequestHandler.NODE_PREFIX + node);
+  }
+
+  /// Only its node can report the new health before the next change of the pool is judged.
+  private Future<OriginHealth> routeOverride(ForceHealth request) {
+    var entry = registry.require(request.originId());
+    var owner = entry.owner();
+    return owner == null || entry.isHostedHere()
+        ? override(request)
+        : send(entry, overrideOn(owner), request);
+  }
+
+  private Future<OriginHealth> override(ForceHealth request) {
+    var id = request.originId();
+    var entry = registry.require(id);
+    Supplier<Future<OriginHealth>> apply =
+        () -> send(entry, OriginHealthContract.FORCE_HEALTH.at(id), request);
+    return request.state() == HealthStatus.UNHEALTHY
+        ? guard.run(PoolChange.forceUnhealthy(id), request.accepted(), apply)
+        : apply.get();
+  }
+
   private static RpcMethod<ReplaceOrigin, OriginState> replacementOn(String node) {
     return OriginContract.REPLACE_ORIGIN.at(RegistryRequestHandler.NODE_PREFIX + node);
   }
 
-  /// Only its node can open a disabled origin.
+  /// Only its node can open a disabled origin, and see where its disk is mounted.
   private Future<OriginState> routeReplacement(ReplaceOrigin request) {
     var entry = registry.require(request.originId());
     var owner = entry.owner();
-    return owner == null || entry.isHostedHere() || entry.effectiveDefinition().enabled()
+    return owner == null || entry.isHostedHere()
         ? replace(request)
         : send(entry, replacementOn(owner), request)
             .compose(state -> directory.reload().otherwiseEmpty().map(state));
@@ -99,17 +134,17 @@ public final class HostRequestRouter {
   private Future<OriginState> replace(ReplaceOrigin request) {
     var entry = registry.require(request.originId());
     return entry.isHostedHere() && !entry.definition().enabled()
-        ? registry.runExclusive(request.originId(), () -> replaceAndEnable(entry))
-        : replaceOnHost(entry);
+        ? registry.runExclusive(request.originId(), () -> replaceAndEnable(entry, request))
+        : replaceOnHost(entry, request);
   }
 
   /// Stores the definition last, so that a refused replacement leaves the origin disabled.
-  private Future<OriginState> replaceAndEnable(OriginRegistryEntry entry) {
+  private Future<OriginState> replaceAndEnable(OriginRegistryEntry entry, ReplaceOrigin request) {
     var enabled = entry.definition().toBuilder().enabled(true).build();
     var credentials = entry.credentials();
     return registry
         .open(entry)
-        .compose(_ -> replaceOnHost(entry))
+        .compose(_ -> replaceOnHost(entry, request))
         .compose(_ -> registry.save(enabled, credentials, entry.version()))
         .recover(cause -> registry.undeploy(entry).transform(_ -> Future.<Long>failedFuture(cause)))
         .compose(version -> entry.update(enabled, credentials, version))
@@ -118,16 +153,36 @@ public final class HostRequestRouter {
         .map(_ -> entry.effectiveState());
   }
 
-  private Future<OriginState> replaceOnHost(OriginRegistryEntry entry) {
+  private Future<OriginState> replaceOnHost(OriginRegistryEntry entry, ReplaceOrigin request) {
     var id = entry.definition().id();
     // The registry may not have the state of a host that has just started.
     return send(entry, OriginContract.CHECK_ORIGIN.at(id), new CheckOrigin(id))
         .compose(before ->
-            send(entry, OriginContract.REPLACE_ORIGIN.at(id), new ReplaceOrigin(id))
+            replaceIfSafe(entry, before, request)
                 .compose(after ->
                     before.owned() && Objects.equals(before.incarnation(), after.incarnation())
                         ? Future.succeededFuture(after)
                         : returnToService(entry)));
+  }
+
+  /// Only the replacement of a blank shard origin gives up shards.
+  private Future<OriginState> replaceIfSafe(
+      OriginRegistryEntry entry, OriginState before, ReplaceOrigin request) {
+    var id = request.originId();
+    Supplier<Future<OriginState>> replace =
+        () -> send(entry, OriginContract.REPLACE_ORIGIN.at(id), request);
+    if (before.marker() != MarkerState.BLANK || entry.definition().holdsFiles()) {
+      return replace.get();
+    }
+    var change = PoolChange.replace(id);
+    var mount =
+        entry.isHostedHere()
+            ? registry.inspectMount(entry.definition())
+            : Future.succeededFuture(List.<OriginFinding>of());
+    return mount
+        .map(found ->
+            OriginPreflightCheck.requireAccepted(change.action(), found, request.accepted()))
+        .compose(_ -> guard.run(change, request.accepted(), replace));
   }
 
   /// A health override or a drain was meant for the old disk, and would keep the new one empty.

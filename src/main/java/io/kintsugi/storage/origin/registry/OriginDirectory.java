@@ -17,6 +17,10 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.DirectoryChanged;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginFinding;
+import io.kintsugi.contract.origin.PoolConfig;
+import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
@@ -238,27 +242,49 @@ public final class OriginDirectory {
 
   /// Brings the origins to where a restart with this configuration file would. Fails before it
   /// changes anything if a start would refuse the file, or if a new backend fails its preflight
-  /// check.
+  /// check. A file cannot accept a risk, so one that has a risk is refused too.
   ///
+  /// @param pool the new settings of the pool, or null if they stay
   /// @param onAccepted runs once all checks have passed, before origins are opened
   public Future<Void> reconfigure(
-      List<OriginDefinition> fromConfigFile, OriginPreflightCheck preflight, Runnable onAccepted) {
+      List<OriginDefinition> fromConfigFile,
+      @Nullable PoolConfig pool,
+      OriginPreflightCheck preflight,
+      PoolChangeGuard guard,
+      Runnable onAccepted) {
     if (fromConfigFile.equals(appliedFile)) {
       // The other settings must be reloadable while the database is down.
-      onAccepted.run();
-      return Future.succeededFuture();
+      Supplier<Future<Void>> accept =
+          () -> Future.<Void>succeededFuture().andThen(_ -> onAccepted.run());
+      return pool == null
+          ? accept.get()
+          : guard.run(
+              PoolChange.configure(OriginRegistry.RELOAD_ACTION, pool), AcceptedRisks.NONE, accept);
     }
     return diskChanges.submit(() ->
         prepare(fromConfigFile, true)
             .compose(file ->
-                applyFile(
-                    file, () -> checkBackends(file, preflight).onSuccess(_ -> onAccepted.run())))
+                guard.run(
+                    registry.describeChange(file.origins(), pool),
+                    // Origins that are not open yet may take over the writes.
+                    AcceptedRisks.NONE.withIf(
+                        pool == null && addsShardOrigin(file), Risk.WRITES_STOP),
+                    () ->
+                        applyFile(
+                            file,
+                            () -> checkBackends(file, preflight).onSuccess(_ -> onAccepted.run()))))
             .andThen(result -> {
               if (result.succeeded()) {
                 appliedFile = fromConfigFile;
                 reportReconfiguration();
               }
             }));
+  }
+
+  private boolean addsShardOrigin(ValidatedFile file) {
+    return file.origins().definitions().stream()
+        .anyMatch(
+            origin -> origin.enabled() && !origin.holdsFiles() && !registry.contains(origin.id()));
   }
 
   private Future<Void> applyFile(ValidatedFile file, Supplier<Future<?>> check) {
@@ -407,13 +433,24 @@ public final class OriginDirectory {
   private Future<?> checkBackends(ValidatedFile file, OriginPreflightCheck preflight) {
     return Future.join(
         registry.findUntested(file.origins()).stream()
-            .map(definition ->
-                registry
-                    .openTrialDriver(definition, file.origins())
-                    .compose(driver ->
-                        preflight.checkAndClose(
-                            definition, driver, registry.transitionTo(definition))))
+            .map(definition -> checkBackend(definition, file.origins(), preflight))
             .toList());
+  }
+
+  private Future<Void> checkBackend(
+      OriginDefinition definition, ConfiguredOrigins file, OriginPreflightCheck preflight) {
+    boolean isNew = !file.stored().initialized().contains(definition.id());
+    var mount =
+        isNew
+            ? registry.inspectMount(definition, file.effective())
+            : Future.succeededFuture(List.<OriginFinding>of());
+    return mount
+        .map(findings ->
+            OriginPreflightCheck.requireAccepted(
+                "use origin " + definition.id(), findings, AcceptedRisks.NONE))
+        .compose(_ -> registry.openTrialDriver(definition, file))
+        .compose(driver ->
+            preflight.checkAndClose(definition, driver, registry.transitionTo(definition), isNew));
   }
 
   /// An origin that fails to start is reported as misconfigured, and retried later.
@@ -678,7 +715,7 @@ public final class OriginDirectory {
 
   /// Completes after a heartbeat that started after this call. One runs at a time, and callers that
   /// arrive meanwhile share the next.
-  private Future<Void> heartbeat() {
+  Future<Void> heartbeat() {
     assert confinement.holds();
     if (stopped) {
       return Future.succeededFuture();

@@ -11,6 +11,7 @@ import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginFinding;
 import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.contract.tree.CatalogTreeContract.FileRoot;
 import io.kintsugi.contract.tree.CatalogTreeContract.GetFileRoot;
 import io.kintsugi.core.FailureCode;
@@ -128,6 +129,28 @@ public final class OriginPreflightCheck {
         .onComplete(_ -> executor.close());
   }
 
+  /// Refuses a server on which shards are at risk, unless that is accepted.
+  Future<Void> requireSafeServer(
+      OriginDefinition definition, StorageDriver driver, AcceptedRisks accepted) {
+    return definition.holdsFiles() || definition.kind() == OriginKind.LOCAL
+        ? Future.succeededFuture()
+        : survey(definition, driver)
+            .map(findings -> requireAccepted("use origin " + definition.id(), findings, accepted))
+            .mapEmpty();
+  }
+
+  /// Returns the findings, or refuses the first one that has a risk which is not accepted.
+  static List<OriginFinding> requireAccepted(
+      String action, List<OriginFinding> findings, AcceptedRisks accepted) {
+    for (var finding : findings) {
+      var risk = finding.risk();
+      if (risk != null) {
+        accepted.require(risk, "Cannot %s. %s".formatted(action, finding.text()));
+      }
+    }
+    return findings;
+  }
+
   /// Runs a check that may hang on the origin's mount, with the deadline of an operation.
   Future<Void> runBlocking(OriginDefinition definition, Runnable check) {
     var executor = new OriginIoExecutor(env, context, definition.id(), "trial", timeout, 1);
@@ -141,9 +164,9 @@ public final class OriginPreflightCheck {
   }
 
   /// Like [#check], but leaves the catalog unchanged, and closes the driver. A file origin that has
-  /// moved must have its known root.
+  /// moved must have its known root, and the server of a new shard origin must pose no risk.
   Future<Void> checkAndClose(
-      OriginDefinition definition, StorageDriver driver, Transition transition) {
+      OriginDefinition definition, StorageDriver driver, Transition transition, boolean isNew) {
     driver.requestLoginRetry();
     Future<?> checked =
         definition.holdsFiles()
@@ -152,7 +175,11 @@ public final class OriginPreflightCheck {
                     transition.moved()
                         ? requireKnownRoot(definition, root)
                         : Future.succeededFuture())
-            : checkShardOrigin(definition, driver, transition);
+            : checkShardOrigin(definition, driver, transition)
+                .compose(_ ->
+                    isNew || transition.moved()
+                        ? requireSafeServer(definition, driver, AcceptedRisks.NONE)
+                        : Future.succeededFuture());
     return checked.andThen(_ -> closeQuietly(driver)).mapEmpty();
   }
 

@@ -16,8 +16,11 @@ import io.kintsugi.contract.origin.OriginCapacityContract.OriginSpace;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginFinding;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginLifecycle;
+import io.kintsugi.contract.origin.PoolConfig;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -63,6 +66,8 @@ public final class OriginRegistry {
 
   /// Opening a driver reads its credential files, which may be on a hung mount.
   private static final long OPEN_TIMEOUT_SECONDS = 60;
+
+  static final String RELOAD_ACTION = "reload the configuration";
 
   /// Creates the host verticle of one origin.
   public interface HostFactory {
@@ -210,17 +215,33 @@ public final class OriginRegistry {
         .map(OriginRegistryEntry::definition);
   }
 
-  /// Completes with a warning if the origin's disk seems not to be mounted, and otherwise with
+  /// Completes with a finding if the origin's disk seems not to be mounted, and otherwise with
   /// none.
-  Future<Optional<String>> findMountWarning(String id) {
+  ///
+  /// @param others the origins of this node with which it is compared
+  Future<List<OriginFinding>> inspectMount(
+      OriginDefinition definition, Collection<OriginDefinition> others) {
     var dataDir = config.access().dataDir();
-    var origins = reachableDefinitions().toList();
-    return dataDir == null
-        ? Future.succeededFuture(Optional.empty())
-        : vertx
-            .executeBlocking(
-                () -> Optional.ofNullable(MountCheck.findWarnings(origins, dataDir).get(id)), false)
-            .map(Objects::requireNonNull);
+    if (dataDir == null || definition.kind() != OriginKind.LOCAL) {
+      return Future.succeededFuture(List.of());
+    }
+    var origins = new ArrayList<>(others);
+    origins.removeIf(other -> other.id().equals(definition.id()));
+    origins.add(definition.toBuilder().enabled(true).build());
+    return vertx
+        .executeBlocking(() -> MountCheck.findSuspects(origins, dataDir), false)
+        .map(suspects ->
+            Stream.ofNullable(Objects.requireNonNull(suspects).get(definition.id()))
+                .map(text ->
+                    OriginFinding.warning(
+                            "The %s, and its shards would fill that. Mount its disk first."
+                                .formatted(text))
+                        .withRisk(Risk.UNMOUNTED_DISK))
+                .toList());
+  }
+
+  Future<List<OriginFinding>> inspectMount(OriginDefinition definition) {
+    return inspectMount(definition, reachableDefinitions().toList());
   }
 
   /// Returns a blocking task that runs [OriginLocationGuard#admit].
@@ -325,6 +346,27 @@ public final class OriginRegistry {
     ids.removeAll(configured.ids());
     configured.definitions().stream().filter(this::isChanged).forEach(d -> ids.add(d.id()));
     return ids;
+  }
+
+  /// Returns what the file takes away from the origins that it controls.
+  ///
+  /// @param pool the new settings of the pool, or null if they stay
+  PoolChange describeChange(ConfiguredOrigins configured, @Nullable PoolConfig pool) {
+    var definitions = new HashMap<String, OriginDefinition>();
+    for (var definition : configured.definitions()) {
+      var entry = entries.get(definition.id());
+      if (entry != null
+          && isChanged(definition)
+          && PoolChange.mayRestrict(entry.definition(), definition)) {
+        definitions.put(definition.id(), definition);
+      }
+    }
+    var closedIds =
+        configuredIds.stream()
+            .filter(id -> !configured.ids().contains(id) && entries.containsKey(id))
+            .filter(id -> require(id).isHostedHere() && require(id).version() == 0)
+            .collect(Collectors.toSet());
+    return new PoolChange(RELOAD_ACTION, definitions, closedIds, Set.of(), closedIds, pool);
   }
 
   private boolean isChanged(OriginDefinition fromConfigFile) {

@@ -317,6 +317,25 @@ final class OriginRegistryEntry {
         hardware);
   }
 
+  /// Returns a detached copy with another definition and drain, to show the state they would give.
+  OriginRegistryEntry preview(OriginDefinition newDefinition, boolean newDraining) {
+    var copy = new OriginRegistryEntry(newDefinition, version);
+    copy.draining = newDraining;
+    copy.usage = usage;
+    copy.hardware = hardware;
+    copy.owner = owner;
+    copy.zone = zone;
+    copy.hostedHere = hostedHere;
+    copy.unowned = unowned;
+    copy.deployFailure = deployFailure;
+    if (newDefinition.enabled()) {
+      copy.state = state;
+      copy.deploymentId = deploymentId;
+      copy.peerReport = peerReport;
+    }
+    return copy;
+  }
+
   OriginSpace space() {
     var definition = effectiveDefinition();
     var effective = effectiveState();

@@ -2,6 +2,7 @@ package io.kintsugi.storage.origin.registry;
 
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginFinding;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
@@ -35,6 +36,11 @@ final class OriginSurvey {
       findings.add(OriginFinding.warning("Limitation: " + limitation + "."));
     }
     if (!definition.holdsFiles()) {
+      if (!driver.canFlush()) {
+        var text =
+            "The server cannot flush files, so a power cut there loses shards that it has acknowledged. Enable fsync@openssh.com on it.";
+        findings.add(OriginFinding.problem(text).withRisk(Risk.NO_FLUSH));
+      }
       findings.addAll(driver.inspectRetention(true));
     }
     return findings;

@@ -28,6 +28,8 @@ import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
 import io.kintsugi.contract.origin.OriginRegistryContract.Rebalance;
 import io.kintsugi.contract.origin.OriginRegistryContract.RebalanceView;
 import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
+import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -41,6 +43,7 @@ import io.kintsugi.storage.origin.config.OriginLocationGuard.Backend;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Function;
@@ -58,6 +61,7 @@ public final class RegistryRequestHandler {
   private final OriginRegistry registry;
   private final OriginDirectory directory;
   private final OriginPreflightCheck preflightCheck;
+  private final PoolChangeGuard guard;
   private final OriginViewBuilder views;
   private final OriginRecorder recorder;
 
@@ -66,12 +70,14 @@ public final class RegistryRequestHandler {
       OriginRegistry registry,
       OriginDirectory directory,
       OriginPreflightCheck preflightCheck,
+      PoolChangeGuard guard,
       OriginViewBuilder views,
       OriginRecorder recorder) {
     this.env = env;
     this.registry = registry;
     this.directory = directory;
     this.preflightCheck = preflightCheck;
+    this.guard = guard;
     this.views = views;
     this.recorder = recorder;
   }
@@ -171,17 +177,24 @@ public final class RegistryRequestHandler {
     }
     requireNoOverlap(definition);
     var findings = new ArrayList<OriginFinding>();
+    Function<List<OriginFinding>, Boolean> accept =
+        found ->
+            findings.addAll(
+                OriginPreflightCheck.requireAccepted(
+                    "add origin " + id, found, request.accepted()));
     return registry
         .runExclusive(
             id,
             () ->
                 admit(new Backend(definition, request.credentials()), null)
+                    .compose(_ -> registry.inspectMount(definition))
+                    .map(accept)
                     .compose(_ -> registry.openDriver(definition, request.credentials()))
                     .compose(driver ->
                         preflightCheck
                             .check(definition, driver, registry.transitionTo(definition))
                             .compose(_ -> preflightCheck.survey(definition, driver))
-                            .onSuccess(findings::addAll)
+                            .map(accept)
                             .compose(_ -> registry.save(definition, request.credentials(), 0))
                             .onFailure(_ -> preflightCheck.closeQuietly(driver))
                             .compose(version -> {
@@ -200,8 +213,6 @@ public final class RegistryRequestHandler {
                                       entry.onDeployFailed(KintsugiException.from(cause).text()));
                             })))
         .compose(_ -> awaitJournal(definition))
-        .compose(_ -> registry.findMountWarning(id))
-        .onSuccess(warning -> warning.map(OriginFinding::warning).ifPresent(findings::add))
         .compose(_ -> views.build(id))
         .map(view -> view.withChecks(findings));
   }
@@ -300,9 +311,13 @@ public final class RegistryRequestHandler {
             () ->
                 admit(new Backend(definition, credentials), previous)
                     .compose(_ ->
-                        needsReopen && definition.enabled()
-                            ? reopen(entry, definition, credentials)
-                            : saveChange(entry, definition, credentials)))
+                        guard.run(
+                            PoolChange.redefine(entry.definition(), definition),
+                            request.accepted(),
+                            () ->
+                                needsReopen && definition.enabled()
+                                    ? reopen(entry, definition, credentials, request.accepted())
+                                    : saveChange(entry, definition, credentials))))
         .compose(_ -> {
           LOG.info("Origin changed origin={}", id);
           return registry.reload();
@@ -321,12 +336,20 @@ public final class RegistryRequestHandler {
   }
 
   private Future<Void> reopen(
-      OriginRegistryEntry entry, OriginDefinition definition, OriginCredentials credentials) {
+      OriginRegistryEntry entry,
+      OriginDefinition definition,
+      OriginCredentials credentials,
+      AcceptedRisks accepted) {
+    var transition = registry.transitionTo(definition);
     return registry
         .openDriver(definition, credentials)
         .compose(driver ->
             preflightCheck
-                .check(definition, driver, registry.transitionTo(definition))
+                .check(definition, driver, transition)
+                .compose(_ ->
+                    transition.moved()
+                        ? preflightCheck.requireSafeServer(definition, driver, accepted)
+                        : Future.succeededFuture())
                 .compose(_ -> registry.save(definition, credentials, entry.version()))
                 .onFailure(_ -> preflightCheck.closeQuietly(driver))
                 .compose(version ->
@@ -340,7 +363,6 @@ public final class RegistryRequestHandler {
                         .compose(_ -> deployIfOwned(entry, driver))));
   }
 
-  /// Requires a drain first, even if the origin is empty, because it could still receive writes.
   private Future<OriginRemoved> remove(RemoveOrigin request) {
     var id = request.originId();
     if (!registry.contains(id)) {
@@ -353,51 +375,67 @@ public final class RegistryRequestHandler {
           "Remove it from the file and reload, or run 'kintsugi origins set %s enabled=false'."
               .formatted(id));
     }
-    // The disk of a node that is down reports no incarnation.
-    boolean initialized =
-        entry.effectiveState().incarnation() != null
-            || (!entry.isHostedHere() && !entry.definition().holdsFiles());
-    if (initialized && !entry.isDraining() && !request.force()) {
-      return views
-          .build(id)
-          .compose(view ->
-              Future.failedFuture(
-                  KintsugiException.conflict(
-                          view.usage().segments() == 0
-                              ? "Origin %s is in use: it holds no shards, but can receive some"
-                                  .formatted(id)
-                              : "Origin %s is in use: %d segments have a shard on it"
-                                  .formatted(id, view.usage().segments()),
-                          FailureReason.ORIGIN)
-                      .withDetails(
-                          Map.of(
-                              "segments",
-                              Long.toString(view.usage().segments()),
-                              "hint",
-                              "Drain it first with 'kintsugi origins drain %s', or use --force (REST: force=true) if its data is lost."
-                                  .formatted(id)))));
-    }
     return removeFromCatalog(request);
   }
 
   private Future<OriginRemoved> removeFromCatalog(RemoveOrigin request) {
     var id = request.originId();
-    boolean holdsShards = !registry.contains(id) || !registry.require(id).definition().holdsFiles();
+    var drop = new DropOrigin(id, request.accepted());
     return registry.runExclusive(
         id,
         () ->
-            (holdsShards && !request.force() ? moveJournal(id) : Future.<Void>succeededFuture())
-                .compose(_ ->
-                    env.bus()
-                        .request(
-                            CatalogRegistryContract.DROP_ORIGIN,
-                            new DropOrigin(id, request.force())))
-                .compose(dropped -> {
-                  LOG.warn("Origin removed origin={} segments={}", id, dropped.segments());
-                  return (holdsShards ? markRemoved(id) : Future.<Void>succeededFuture())
-                      .compose(_ -> registry.remove(id))
-                      .map(new OriginRemoved(id, dropped.segments()));
-                }));
+            guard.run(
+                PoolChange.remove(id),
+                request.accepted(),
+                () -> requireDrained(drop).compose(_ -> drop(drop))));
+  }
+
+  /// Requires a drain even if the origin is empty, because it could still receive writes.
+  private Future<Void> requireDrained(DropOrigin request) {
+    var id = request.originId();
+    if (!registry.contains(id) || request.givesUpShards()) {
+      return Future.succeededFuture();
+    }
+    var entry = registry.require(id);
+    // The disk of a node that is down reports no incarnation.
+    boolean initialized =
+        entry.effectiveState().incarnation() != null
+            || (!entry.isHostedHere() && !entry.definition().holdsFiles());
+    return initialized && !entry.isDraining()
+        ? views.build(id).compose(view -> Future.failedFuture(inUse(id, view.usage().segments())))
+        : Future.succeededFuture();
+  }
+
+  private static KintsugiException inUse(String id, long segments) {
+    return Risk.LOWER_PROTECTION
+        .refusal(
+            segments == 0
+                ? "Origin %s is in use: it holds no shards, but can receive some".formatted(id)
+                : "Origin %s is in use: %d segments have a shard on it, and would lack that until it is rebuilt"
+                    .formatted(id, segments))
+        .withDetails(
+            Map.of(
+                FailureReason.DETAIL_NAME,
+                FailureReason.ORIGIN.toString(),
+                "segments",
+                Long.toString(segments),
+                "hint",
+                "Drain it first with 'kintsugi origins drain %s'.".formatted(id)));
+  }
+
+  private Future<OriginRemoved> drop(DropOrigin request) {
+    var id = request.originId();
+    boolean holdsShards = !registry.contains(id) || !registry.require(id).definition().holdsFiles();
+    return (holdsShards && !request.givesUpShards()
+            ? moveJournal(id)
+            : Future.<Void>succeededFuture())
+        .compose(_ -> env.bus().request(CatalogRegistryContract.DROP_ORIGIN, request))
+        .compose(dropped -> {
+          LOG.warn("Origin removed origin={} segments={}", id, dropped.segments());
+          return (holdsShards ? markRemoved(id) : Future.<Void>succeededFuture())
+              .compose(_ -> registry.remove(id))
+              .map(new OriginRemoved(id, dropped.segments()));
+        });
   }
 
   private Future<Void> moveJournal(String id) {
@@ -451,12 +489,11 @@ public final class RegistryRequestHandler {
   /// An origin without a definition cannot be drained.
   private static Throwable suggestRebuild(String id, Throwable cause) {
     var failure = KintsugiException.from(cause);
-    return failure.detail("segments") == null
+    return Risk.refusedBy(failure) != Risk.LOWER_PROTECTION
         ? cause
         : conflict(
                 failure.text(),
-                "Rebuild them with 'kintsugi origins mark-lost %s' first, or use --force (REST: force=true) if its data is lost."
-                    .formatted(id))
+                "Rebuild them with 'kintsugi origins mark-lost %s' first.".formatted(id))
             .withDetails(failure.details());
   }
 
@@ -464,6 +501,18 @@ public final class RegistryRequestHandler {
     var id = request.originId();
     var entry = registry.require(id);
     requireShardOrigin(entry);
+    var change =
+        PoolChange.drain(
+            "drain origin " + id,
+            request.action() == DrainAction.START && !entry.isDraining() ? List.of(id) : List.of());
+    return guard
+        .run(change, request.accepted(), () -> saveDrain(entry, request))
+        .compose(_ -> views.buildDrainViews())
+        .map(drains -> drains.getOrDefault(id, OriginViewBuilder.toDrainView(id, null)));
+  }
+
+  private Future<Void> saveDrain(OriginRegistryEntry entry, DrainOrigin request) {
+    var id = request.originId();
     return views
         .loadDrains()
         .compose(current -> {
@@ -477,9 +526,7 @@ public final class RegistryRequestHandler {
           entry.setDraining(request.action() != DrainAction.CANCEL);
           LOG.info("Drain updated origin={} action={}", id, request.action());
           return registry.reload();
-        })
-        .compose(_ -> views.buildDrainViews())
-        .map(drains -> drains.getOrDefault(id, OriginViewBuilder.toDrainView(id, null)));
+        });
   }
 
   private static void requireShardOrigin(OriginRegistryEntry entry) {

@@ -3,6 +3,7 @@ package io.kintsugi.storage.origin.runtime;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
 import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -98,7 +99,7 @@ public abstract sealed class AbstractOrigin permits FileOrigin, ShardOrigin {
 
   abstract Future<OriginState> runProbe();
 
-  abstract Future<OriginState> runReplacement();
+  abstract Future<OriginState> runReplacement(AcceptedRisks accepted);
 
   /// Runs a blocking task after checking that the root is still the expected directory.
   ///
@@ -158,10 +159,10 @@ public abstract sealed class AbstractOrigin permits FileOrigin, ShardOrigin {
   }
 
   /// Adopts the storage that is currently at the origin's location.
-  public Future<OriginState> replace() {
+  public Future<OriginState> replace(AcceptedRisks accepted) {
     return pendingCheck != null
-        ? pendingCheck.transform(_ -> replace())
-        : trackCheck(runReplacement());
+        ? pendingCheck.transform(_ -> replace(accepted))
+        : trackCheck(runReplacement(accepted));
   }
 
   /// Tracks the running probe or replacement, so that they never overlap.

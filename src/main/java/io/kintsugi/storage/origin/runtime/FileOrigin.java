@@ -9,6 +9,7 @@ import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.contract.tree.CatalogTreeContract.FileRoot;
 import io.kintsugi.contract.tree.CatalogTreeContract.GetFileRoot;
 import io.kintsugi.core.FailureCode;
@@ -155,7 +156,7 @@ public final class FileOrigin extends AbstractOrigin {
   /// Registers the directory that is currently at the path as the root, with the disks that are
   /// mounted below it now.
   @Override
-  Future<OriginState> runReplacement() {
+  Future<OriginState> runReplacement(AcceptedRisks accepted) {
     long startNanos = env.nanos();
     return probe()
         .compose(result -> {

@@ -8,6 +8,7 @@ import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginRefusal;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -308,10 +309,10 @@ public final class ShardOrigin extends AbstractOrigin {
 
   /// Initializes a blank origin with a new incarnation. Has no effect on an owned origin.
   @Override
-  Future<OriginState> runReplacement() {
+  Future<OriginState> runReplacement(AcceptedRisks accepted) {
     long startNanos = env.nanos();
     return initializer
-        .replace()
+        .replace(accepted)
         .map(result -> {
           applyProbe(result, env.nanos() - startNanos);
           if (!result.isOwned()) {

@@ -76,7 +76,7 @@ public abstract class CommandContext {
       split = ",",
       converter = RiskConverter.class,
       description = "Goes on with an action that is refused for this risk. The refusal names it.")
-  private void acceptRisks(List<Risk> risks) {
+  void acceptRisks(List<Risk> risks) {
     risks.forEach(this::acceptRisk);
   }
 

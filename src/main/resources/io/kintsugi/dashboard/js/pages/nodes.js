@@ -5,16 +5,13 @@ import { ActionButton, ConfirmButton, Detail, DialogButton, Empty, Field, FormDi
 import * as format from '../format.js';
 
 function RemoveNodeDialog({ node: { name, origins } }) {
-  function remove({ confirmation, force = false }) {
+  function remove({ confirmation }) {
     if (confirmation !== name) throw new Error(`Type ${name} to confirm.`);
-    return request('DELETE', url`/api/v1/nodes/${name}?force=${force}`);
+    return request('DELETE', url`/api/v1/nodes/${name}`);
   }
   return html`
     <${FormDialog} title="Remove the node ${name}?" submitLabel="Remove" danger done="Removed ${name}" onSubmit=${remove}>
       <p class="full">The node leaves the cluster with its ${format.plural(origins.length, 'origin')}, whose names cannot be used again.</p>
-      ${origins.length > 0 && html`
-        <${Field} type="checkbox" name="force" label="Remove it even if it was not drained"
-          help="Its shards are given up and rebuilt from the other nodes. An object that has too few left is lost for good." />`}
       <${Field} name="confirmation" label=${html`Type <code>${name}</code> to confirm`} required />
     <//>`;
 }

@@ -114,11 +114,11 @@ const OverrideDialog = ({ id }) => html`
   <//>`;
 
 function RemoveButton({ origin: { id, role, drain } }) {
-  const force = role !== 'files' && drain?.state !== 'drained';
-  const remove = () => request('DELETE', url`/api/v1/origins/${id}?force=${force}`);
+  const undrained = role !== 'files' && drain?.state !== 'drained';
+  const remove = () => request('DELETE', url`/api/v1/origins/${id}`);
   return html`
-    <${ConfirmButton} label="Remove" title="Remove ${id}?" action=${remove} done="Removed ${id}" confirmName=${force ? id : undefined}>
-      ${force && 'It has not been drained. The shards on it are given up and rebuilt from the other origins; an object that has too few left is lost for good. '}
+    <${ConfirmButton} label="Remove" title="Remove ${id}?" action=${remove} done="Removed ${id}">
+      ${undrained && 'It has not been drained, so the shards on it are given up. '}
       ${role === 'files' && 'Its files stay where they are. '}The origin leaves the pool, and its name cannot be used again.
     <//>`;
 }

@@ -6,6 +6,7 @@ import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets.Selection;
 import io.kintsugi.contract.catalog.CatalogRetainedContract;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.PurgeRetained;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
@@ -49,7 +50,10 @@ final class BucketPurge {
             new Options(
                 body.pastTime("before", env.clock().instant()),
                 body.longValue("deleted_id"),
-                body.isSet("confirm_purge")));
+                request
+                    .acceptedRisks()
+                    .withIf(body.isSet("confirm_purge"), Risk.PURGE)
+                    .contains(Risk.PURGE)));
   }
 
   Future<RestResponse> run() {
@@ -102,8 +106,8 @@ final class BucketPurge {
               .formatted(name));
     }
     if (!options.confirmed()) {
-      throw KintsugiException.conflict(
-          "Cannot purge bucket %s without confirmation: up to %s retained versions would be lost for good. Repeat with --confirm-purge (REST: confirm_purge)."
+      throw Risk.PURGE.refusal(
+          "Cannot purge bucket %s: up to %s retained versions would be lost for good."
               .formatted(
                   name, buckets.stream().mapToLong(b -> b.usage().retainedVersions()).sum()));
     }

@@ -44,6 +44,8 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.PlacementStrategy;
+import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -116,8 +118,10 @@ public record BucketResource(RuntimeEnvironment env) {
   private Future<RestResponse> put(RestRequest httpRequest) {
     var name = httpRequest.bucket();
     var ifMatch = VersionEtags.ifMatch(httpRequest);
-    var change = httpRequest.body(body -> readChange(name, body, ifMatch));
+    var accepted = httpRequest.acceptedRisks();
+    var change = httpRequest.body(body -> readChange(name, body, ifMatch, accepted));
     return resolveAutomaticLayout(change)
+        .compose(resolved -> LayoutChangeCheck.requireWritable(env.bus(), resolved, accepted))
         .compose(resolved -> env.bus().request(CatalogContract.UPDATE_BUCKET, resolved))
         .compose(bucket -> toResponse(RestResponse.OK, bucket))
         .recover(cause -> {
@@ -164,7 +168,7 @@ public record BucketResource(RuntimeEnvironment env) {
   }
 
   private static UpdateBucket readChange(
-      String name, JsonFieldReader body, @Nullable Long ifMatch) {
+      String name, JsonFieldReader body, @Nullable Long ifMatch, AcceptedRisks accepted) {
     boolean automatic = body.isKeyword("layout", "auto");
     return new UpdateBucket(
         name,
@@ -177,11 +181,14 @@ public record BucketResource(RuntimeEnvironment env) {
         readQuota(body.object("quota")),
         readRemoteWrites(body.object("remote_writes")),
         automatic ? LayoutMode.AUTO : null,
-        body.flag("confirm_lower_protection"),
-        readSoftDelete(body));
+        accepted.contains(Risk.LOWER_PROTECTION)
+            ? Boolean.TRUE
+            : body.flag("confirm_lower_protection"),
+        readSoftDelete(body, accepted));
   }
 
-  private static @Nullable SoftDeleteChange readSoftDelete(JsonFieldReader body) {
+  private static @Nullable SoftDeleteChange readSoftDelete(
+      JsonFieldReader body, AcceptedRisks accepted) {
     var text = body.text("soft_delete");
     if (text == null) {
       return null;
@@ -190,7 +197,8 @@ public record BucketResource(RuntimeEnvironment env) {
     if (seconds.isEmpty()) {
       body.reject("soft_delete", DurationFormat.PERIOD_HINT);
     }
-    return new SoftDeleteChange(seconds.orElse(0), body.isSet("confirm_purge"));
+    return new SoftDeleteChange(
+        seconds.orElse(0), body.isSet("confirm_purge") || accepted.contains(Risk.PURGE));
   }
 
   private static @Nullable RemoteWritesChange readRemoteWrites(@Nullable JsonFieldReader body) {

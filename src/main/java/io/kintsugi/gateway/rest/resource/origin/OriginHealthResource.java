@@ -8,6 +8,7 @@ import io.kintsugi.contract.origin.OriginHealthContract.GetOriginHealth;
 import io.kintsugi.contract.origin.OriginHealthContract.OperationStats;
 import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
 import io.kintsugi.contract.origin.OriginHealthContract.ProbeStats;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
 import io.kintsugi.gateway.rest.json.ResponseEnvelope;
@@ -38,13 +39,13 @@ final class OriginHealthResource {
 
   Future<RestResponse> setOverride(RestRequest httpRequest) {
     var id = httpRequest.pathParam("id");
-    var request = httpRequest.body(fields -> parseRequest(fields, id));
+    var request = httpRequest.body(fields -> parseRequest(fields, id, httpRequest.acceptedRisks()));
     return env.bus()
         .request(OriginHealthContract.FORCE_HEALTH, request)
         .map(health -> RestResponse.data(toJson(health)));
   }
 
-  ForceHealth parseRequest(JsonFieldReader fields, String id) {
+  ForceHealth parseRequest(JsonFieldReader fields, String id, AcceptedRisks accepted) {
     var state = fields.requiredText("state");
     var until = fields.text("until");
     var forMillis = fields.durationMillis("for");
@@ -61,7 +62,7 @@ final class OriginHealthResource {
     }
     var end =
         forMillis == null ? fields.time("until") : env.clock().instant().plusMillis(forMillis);
-    return new ForceHealth(id, HealthStatus.fromLabel(state), end);
+    return new ForceHealth(id, HealthStatus.fromLabel(state), end, accepted);
   }
 
   private static JsonObject toJson(OriginHealth health) {

@@ -22,6 +22,7 @@ import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
 import io.kintsugi.contract.origin.OriginRole;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.origin.TrafficLimits;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -50,7 +51,7 @@ public record OriginRegistryResource(RuntimeEnvironment env) {
     return OriginNotFoundExplainer.wrapAll(
         env,
         RestRoute.post("/api/v1/origins", this::create)
-            .withReader(OriginRegistryResource::readCreate),
+            .withReader(body -> readCreate(body, AcceptedRisks.NONE)),
         RestRoute.get("/api/v1/origins/{id}", this::get),
         RestRoute.patch("/api/v1/origins/{id}", this::update)
             .withReader(body -> readChange(body, false)),
@@ -113,7 +114,7 @@ public record OriginRegistryResource(RuntimeEnvironment env) {
   }
 
   private Future<RestResponse> create(RestRequest httpRequest) {
-    var request = httpRequest.body(OriginRegistryResource::readCreate);
+    var request = httpRequest.body(body -> readCreate(body, httpRequest.acceptedRisks()));
     return env.bus()
         .request(OriginRegistryContract.CREATE_ORIGIN, request)
         .map(view -> RestResponse.created(describeNew(view)));
@@ -134,7 +135,7 @@ public record OriginRegistryResource(RuntimeEnvironment env) {
         .put("note", OriginTrustWarnings.forNewOrigin(view.definition()));
   }
 
-  private static CreateOrigin readCreate(JsonFieldReader body) {
+  private static CreateOrigin readCreate(JsonFieldReader body, AcceptedRisks accepted) {
     var id = body.requiredText("id");
     var kind = body.choice(body.has("kind") ? "kind" : "origin_type", OriginKind.class);
     if (!body.has("kind") && !body.has("origin_type")) {
@@ -150,7 +151,8 @@ public record OriginRegistryResource(RuntimeEnvironment env) {
     return new CreateOrigin(
         change.applyTo(defaults).role(role).build(),
         Objects.requireNonNullElse(change.credentials(), OriginCredentials.NONE),
-        body.text("node"));
+        body.text("node"),
+        accepted);
   }
 
   private Future<RestResponse> update(RestRequest httpRequest) {
@@ -158,7 +160,7 @@ public record OriginRegistryResource(RuntimeEnvironment env) {
     return env.bus()
         .request(
             OriginRegistryContract.CHANGE_ORIGIN,
-            new ChangeOrigin(httpRequest.pathParam("id"), change))
+            new ChangeOrigin(httpRequest.pathParam("id"), change, httpRequest.acceptedRisks()))
         .map(view -> RestResponse.data(PoolJsonMapper.toJson(view)));
   }
 
@@ -208,7 +210,9 @@ public record OriginRegistryResource(RuntimeEnvironment env) {
     return env.bus()
         .request(
             OriginRegistryContract.REMOVE_ORIGIN,
-            new RemoveOrigin(httpRequest.pathParam("id"), force))
+            new RemoveOrigin(
+                httpRequest.pathParam("id"),
+                force ? AcceptedRisks.FORCED_REMOVAL : httpRequest.acceptedRisks()))
         .map(removed ->
             RestResponse.data(
                 new JsonObject()
@@ -222,7 +226,7 @@ public record OriginRegistryResource(RuntimeEnvironment env) {
     return env.bus()
         .request(
             OriginRegistryContract.DRAIN_ORIGIN,
-            new DrainOrigin(httpRequest.pathParam("id"), action))
+            new DrainOrigin(httpRequest.pathParam("id"), action, httpRequest.acceptedRisks()))
         .map(drain -> RestResponse.data(PoolJsonMapper.toJson(drain)));
   }
 
@@ -267,7 +271,8 @@ public record OriginRegistryResource(RuntimeEnvironment env) {
                 body.intValue("replication_factor"),
                 body.durationMillis("health_check_interval"),
                 body.flag("auto_failover"),
-                body.intValue("min_healthy_backends")));
+                body.intValue("min_healthy_backends"),
+                httpRequest.acceptedRisks()));
     return env.bus()
         .request(OriginRegistryContract.CHANGE_POOL, change)
         .map(config -> RestResponse.data(PoolJsonMapper.toJson(config)));

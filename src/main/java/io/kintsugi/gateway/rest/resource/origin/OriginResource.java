@@ -15,6 +15,7 @@ import io.kintsugi.contract.origin.OutageContract;
 import io.kintsugi.contract.origin.OutageContract.GetOutages;
 import io.kintsugi.contract.origin.OutageContract.OutageReport;
 import io.kintsugi.contract.origin.OutageContract.SetLost;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -43,7 +44,7 @@ public record OriginResource(RuntimeEnvironment env) {
         RestRoute.post("/api/v1/origins/{id}/check", this::check),
         RestRoute.get("/api/v1/origins/{id}/health", health::get),
         RestRoute.post("/api/v1/origins/{id}/health", health::setOverride)
-            .withReader(body -> health.parseRequest(body, "")),
+            .withReader(body -> health.parseRequest(body, "", AcceptedRisks.NONE)),
         RestRoute.post("/api/v1/origins/{id}/replace", this::replace),
         RestRoute.post("/api/v1/origins/{id}/leave-safe-mode", this::leaveSafeMode),
         RestRoute.get("/api/v1/outages", _ -> listOutages()),
@@ -160,7 +161,9 @@ public record OriginResource(RuntimeEnvironment env) {
 
   private Future<RestResponse> replace(RestRequest httpRequest) {
     return env.bus()
-        .request(OriginContract.REPLACE_ORIGIN, new ReplaceOrigin(httpRequest.pathParam("id")))
+        .request(
+            OriginContract.REPLACE_ORIGIN,
+            new ReplaceOrigin(httpRequest.pathParam("id"), httpRequest.acceptedRisks()))
         .compose(this::respondWithRole);
   }
 

@@ -10,6 +10,7 @@ import io.kintsugi.contract.node.ClusterContract.RemoveNode;
 import io.kintsugi.contract.node.DatabaseContract.DatabaseStatus;
 import io.kintsugi.contract.node.DatabaseContract.Replication;
 import io.kintsugi.contract.origin.DrainAction;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.gateway.rest.json.ResponseEnvelope;
 import io.kintsugi.gateway.rest.support.RestRequest;
@@ -111,14 +112,19 @@ public record ClusterResource(MessageBus bus) {
 
   private Future<RestResponse> drain(RestRequest request) {
     var action = request.body(body -> body.choiceOr("action", DrainAction.START));
-    return bus.request(ClusterContract.DRAIN_NODE, new DrainNode(request.pathParam("name"), action))
+    return bus.request(
+            ClusterContract.DRAIN_NODE,
+            new DrainNode(request.pathParam("name"), action, request.acceptedRisks()))
         .map(node -> RestResponse.data(toJson(node)));
   }
 
   private Future<RestResponse> remove(RestRequest request) {
     boolean force = request.query(query -> query.isSet("force"));
     return bus.request(
-            ClusterContract.REMOVE_NODE, new RemoveNode(request.pathParam("name"), force))
+            ClusterContract.REMOVE_NODE,
+            new RemoveNode(
+                request.pathParam("name"),
+                force ? AcceptedRisks.FORCED_REMOVAL : request.acceptedRisks()))
         .map(removed ->
             RestResponse.data(
                 new JsonObject()

@@ -31,7 +31,9 @@ class BucketResourceTest extends RestFixture {
         KintsugiException.of(FailureCode.NOT_FOUND, "no bucket b-1"));
     var response =
         client.call(
-            "PUT", "/api/v1/buckets/b-1", "{\"layout\":{\"k\":6,\"m\":2},\"class\":\"critical\"}");
+            "PUT",
+            "/api/v1/buckets/b-1?accept_risk=writes-stop",
+            "{\"layout\":{\"k\":6,\"m\":2},\"class\":\"critical\"}");
     assertThat(response.status()).isEqualTo(201);
     assertThat(stubs.lastRequest(CatalogContract.CREATE_BUCKET))
         .isEqualTo(
