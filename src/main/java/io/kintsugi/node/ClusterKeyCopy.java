@@ -49,7 +49,7 @@ public record ClusterKeyCopy(Path directory) {
   private void replace(String name, @Nullable ClusterKey key, SealedKeyRing ring)
       throws IOException {
     var stored = readFile(name).orElse(null);
-    if (key != null && key.equals(stored)) {
+    if (stored != null && key != null && key.equals(stored)) {
       return;
     }
     // A key that the ring has never had may be the only one of another store.
