@@ -15,7 +15,7 @@ paths:
       summary: Test and add an origin
       tags: [origins]
       x-permission: admin
-      x-risks: [expiring-origin, no-flush, unmounted-disk]
+      x-risks: [expiring-origin, no-flush, unmounted-disk, inside-minio-drive]
       requestBody:
         required: true
         content:
@@ -38,7 +38,7 @@ paths:
       summary: Update an origin
       tags: [origins]
       x-permission: admin
-      x-risks: [unreadable-data, writes-stop, expiring-origin, no-flush]
+      x-risks: [unreadable-data, writes-stop, expiring-origin, no-flush, inside-minio-drive]
       requestBody:
         required: true
         content:

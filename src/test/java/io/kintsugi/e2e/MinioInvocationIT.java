@@ -283,6 +283,13 @@ class MinioInvocationIT {
       shell(issue.formatted("third"));
       await().until(() -> shell(served).contains("third"));
 
+      Files.createDirectories(work.resolve("drive/.minio.sys"));
+      var origin = "[[origins]]\nid = 'new'\npath = '%s/drive/new'\n".formatted(work);
+      var config = Files.writeString(work.resolve("kintsugi.toml"), origin);
+      assertThat(RunningMinio.shell(work, node.s3Url(), ROOT, restart).output())
+          .contains("inside the MinIO drive");
+      Files.delete(config);
+
       Files.writeString(secret, "another-password");
       var refused = RunningMinio.shell(work, node.s3Url(), ROOT, restart);
       assertThat(refused.exitCode()).isNotZero();

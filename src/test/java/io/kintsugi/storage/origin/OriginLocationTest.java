@@ -17,6 +17,8 @@ import io.kintsugi.contract.origin.OriginRegistryContract.ChangeOrigin;
 import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginChange;
 import io.kintsugi.contract.origin.OriginRole;
+import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.format.OriginMarker;
@@ -97,6 +99,26 @@ class OriginLocationTest {
         assertFails(CONFLICT, reason, () -> create("new", role, path));
       }
     }
+  }
+
+  @Test
+  void shardsGoIntoADriveOfMinioOnlyIfThatRiskIsAccepted() throws Exception {
+    fixture.origin("disk").start();
+    var drive = directory.resolve("drive");
+    Files.createDirectories(drive.resolve(".minio.sys"));
+    var settings = Map.of("path", link("link", drive).resolve("a/b").toString());
+    var definition = OriginDefinition.of("new", OriginKind.LOCAL, settings);
+
+    assertThatThrownBy(() -> create(definition))
+        .satisfies(cause -> assertThat(Risk.refusedBy(cause)).isEqualTo(Risk.INSIDE_MINIO_DRIVE));
+    assertFails(CONFLICT, "inside the MinIO drive", () -> change("disk", settings));
+    assertThat(drive.resolve("a")).doesNotExist();
+
+    var accepted = AcceptedRisks.of(Risk.INSIDE_MINIO_DRIVE);
+    fixture.request(
+        OriginRegistryContract.CREATE_ORIGIN,
+        new CreateOrigin(definition, OriginCredentials.NONE, null, accepted));
+    change("new", settings);
   }
 
   @Test

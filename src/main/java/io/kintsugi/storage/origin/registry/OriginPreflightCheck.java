@@ -3,6 +3,7 @@ package io.kintsugi.storage.origin.registry;
 import static io.kintsugi.contract.tree.CatalogTreeContract.GET_FILE_ROOT;
 import static io.kintsugi.contract.tree.CatalogTreeContract.SAVE_FILE_ROOT;
 
+import io.kintsugi.common.filesystem.MinioDrives;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
@@ -12,6 +13,7 @@ import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginFinding;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.contract.tree.CatalogTreeContract.FileRoot;
 import io.kintsugi.contract.tree.CatalogTreeContract.GetFileRoot;
 import io.kintsugi.core.FailureCode;
@@ -137,6 +139,20 @@ public final class OriginPreflightCheck {
         : survey(definition, driver)
             .map(findings -> requireAccepted("use origin " + definition.id(), findings, accepted))
             .mapEmpty();
+  }
+
+  /// Refuses a local shard origin inside a MinIO drive, unless that is accepted.
+  Future<Void> requireOutsideMinio(OriginDefinition definition, AcceptedRisks accepted) {
+    var path = DriverFactory.localPath(definition);
+    return path == null || definition.holdsFiles()
+        ? Future.succeededFuture()
+        : runBlocking(
+            definition,
+            () ->
+                MinioDrives.findEnclosing(path)
+                    .ifPresent(drive ->
+                        accepted.require(
+                            Risk.INSIDE_MINIO_DRIVE, MinioDrives.describeRisk(path, drive))));
   }
 
   /// Returns the findings, or refuses the first one that has a risk which is not accepted.

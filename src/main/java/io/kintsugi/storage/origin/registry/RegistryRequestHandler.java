@@ -187,6 +187,8 @@ public final class RegistryRequestHandler {
             id,
             () ->
                 admit(new Backend(definition, request.credentials()), null)
+                    .compose(
+                        _ -> preflightCheck.requireOutsideMinio(definition, request.accepted()))
                     .compose(_ -> registry.inspectMount(definition))
                     .map(accept)
                     .compose(_ -> registry.openDriver(definition, request.credentials()))
@@ -293,7 +295,9 @@ public final class RegistryRequestHandler {
     var previous = new Backend(entry.definition(), entry.credentials());
     CredentialReferenceCheck.requireSuppliedAgain(
         previous.definition(), previous.credentials(), definition, request.change().credentials());
-    if (!DriverFactory.location(definition).equals(DriverFactory.location(entry.definition()))) {
+    boolean moved =
+        !DriverFactory.location(definition).equals(DriverFactory.location(entry.definition()));
+    if (moved) {
       requireNoOverlap(definition);
     }
     // Judged by the request, so that its retry waits too.
@@ -310,6 +314,10 @@ public final class RegistryRequestHandler {
             id,
             () ->
                 admit(new Backend(definition, credentials), previous)
+                    .compose(_ ->
+                        moved
+                            ? preflightCheck.requireOutsideMinio(definition, request.accepted())
+                            : Future.succeededFuture())
                     .compose(_ ->
                         guard.run(
                             PoolChange.redefine(entry.definition(), definition),
