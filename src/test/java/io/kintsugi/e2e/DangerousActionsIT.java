@@ -55,7 +55,8 @@ class DangerousActionsIT {
   }
 
   @AfterEach
-  void restorePool() {
+  void restorePool() throws Exception {
+    node.rest().patch("/api/v1/pool", "{\"min_healthy_backends\":1}");
     for (int i = 1; i <= DISKS; i++) {
       succeed(
           "origins set disk-%d enabled=true read_enabled=true write_enabled=true reserve_bytes=64MB capacity=0 domain=disk-%d"
@@ -140,7 +141,6 @@ class DangerousActionsIT {
 
     node.rest().patch("/api/v1/pool?accept_risk=writes-stop", "{\"min_healthy_backends\":20}");
     assertThatThrownBy(() -> store.put("photos", "new", CONTENT)).isInstanceOf(S3Exception.class);
-    node.rest().patch("/api/v1/pool", "{\"min_healthy_backends\":1}");
     assertThat(node.rest().get("/api/v1/audit?search=updatePool").toString())
         .contains("accept_risk=writes-stop");
     node.rest().expectError("PATCH", "/api/v1/pool?accept_risk=everything", "{}", 400);

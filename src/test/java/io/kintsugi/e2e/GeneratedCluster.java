@@ -231,7 +231,7 @@ final class GeneratedCluster {
       patiently(id + " blank")
           .untilAsserted(
               () -> assertThat(rest.get("/api/v1/origins/" + id).toString()).contains("\"blank\""));
-      administer(through, "origins replace " + id);
+      administer(through, "origins replace --accept-risk unmounted-disk " + id);
     }
   }
 

@@ -14,8 +14,14 @@ import io.kintsugi.contract.catalog.CatalogDirectoryContract.ListOriginOwners;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.MoveDisk;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.MoveStamp;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.OriginOwner;
+import io.kintsugi.contract.catalog.CatalogLeaseContract;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.ReleaseLease;
 import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.contract.origin.CatalogRegistryContract;
+import io.kintsugi.contract.origin.CatalogRegistryContract.SaveDrain;
 import io.kintsugi.contract.origin.DrainAction;
+import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -67,18 +73,20 @@ class HardwareReplacementIT {
   }
 
   @Test
-  void twoNodesCannotEachDrainOneOfTheLastTwoDisks() throws IOException {
-    var n2 = cluster.start("n2", "a");
-    n1.call(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("n1-b", DrainAction.START));
-    var first =
+  void changeOfThePoolWaitsForThatOfAnotherNodeAndSeesIt() {
+    var lease = new AcquireLease("pool-change", "n2/1");
+    cluster.catalog.call(CatalogLeaseContract.ACQUIRE_LEASE, lease);
+    var drain =
         n1.send(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("n1-a", DrainAction.START));
-    var second =
-        n2.send(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("n2-a", DrainAction.START));
+    await().during(Duration.ofMillis(300)).until(() -> !drain.isComplete());
 
-    await().atMost(TIMEOUT).until(() -> first.isComplete() && second.isComplete());
-    assertThat(first.succeeded()).isNotEqualTo(second.succeeded());
-    assertThat(Risk.refusedBy(first.failed() ? first.cause() : second.cause()))
-        .isEqualTo(Risk.WRITES_STOP);
+    cluster.catalog.call(
+        CatalogRegistryContract.SAVE_DRAIN, new SaveDrain("n1-b", DrainState.RUNNING, null));
+    cluster.catalog.call(
+        CatalogLeaseContract.RELEASE_LEASE, new ReleaseLease(lease.name(), lease.holder()));
+
+    await().atMost(TIMEOUT).until(drain::isComplete);
+    assertThat(drain.cause()).extracting(Risk::refusedBy).isEqualTo(Risk.WRITES_STOP);
   }
 
   /// @param disks origin ids and directories in turn
@@ -110,7 +118,8 @@ class HardwareReplacementIT {
   private static void change(Node node, String id, String json) {
     node.call(
         OriginRegistryContract.CHANGE_ORIGIN,
-        new ChangeOrigin(id, JsonCodec.decode(json, OriginChange.class)));
+        new ChangeOrigin(
+            id, JsonCodec.decode(json, OriginChange.class), OriginFixture.STOPPED_WRITES));
   }
 
   private void wipe(String... directories) throws IOException {

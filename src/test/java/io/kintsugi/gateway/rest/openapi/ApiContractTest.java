@@ -9,7 +9,9 @@ import io.kintsugi.contract.model.scan.ScanMode;
 import io.kintsugi.contract.origin.DrainAction;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.PlacementStrategy;
+import io.kintsugi.contract.risk.Risk;
 import io.vertx.core.Vertx;
+import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import io.vertx.openapi.contract.OpenAPIVersion;
 import java.util.Arrays;
@@ -93,6 +95,17 @@ class ApiContractTest {
     assertEnum("PoolChange", "strategy", PlacementStrategy.class);
     assertEnum("DrainRequest", "action", DrainAction.class);
     assertEnum("CreateOriginRequest", "origin_type", OriginKind.class);
+  }
+
+  @Test
+  void operationsDeclareOnlyKnownRisks() {
+    var declared =
+        OpenApiDocument.load().getJsonObject("paths").stream()
+            .flatMap(path -> ((JsonObject) path.getValue()).stream())
+            .map(
+                method -> ((JsonObject) method.getValue()).getJsonArray("x-risks", new JsonArray()))
+            .flatMap(risks -> risks.stream().map(String::valueOf));
+    assertThat(declared).isNotEmpty().isSubsetOf(LabeledEnum.labels(Risk.class));
   }
 
   private static <E extends Enum<E> & LabeledEnum> void assertEnum(
