@@ -9,6 +9,7 @@ import io.kintsugi.contract.tree.CatalogTreeContract;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract;
 import io.kintsugi.contract.tree.CatalogTreeVerificationContract;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract;
+import io.kintsugi.contract.tree.TreeMaintenanceContract.SourceProgress;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
 import io.vertx.core.Future;
@@ -57,9 +58,12 @@ public final class CatalogTreeHandlers {
         CatalogTreeVerificationContract.SAVE_VERIFICATION,
         CHECK_FENCE,
         request ->
-            request.verification().hasCompleted()
-                ? changeLog.awaitJournal(request).compose(verifications::save)
-                : verifications.save(request));
+            verifications
+                .save(request)
+                .compose(saved ->
+                    request.verification().sources().stream().allMatch(SourceProgress::ended)
+                        ? changeLog.awaitJournal(saved)
+                        : Future.succeededFuture(saved)));
     dispatcher.handle(
         CatalogTreeVerificationContract.LOAD_VERIFICATIONS, CHECK_FENCE, verifications::load);
     dispatcher.handle(

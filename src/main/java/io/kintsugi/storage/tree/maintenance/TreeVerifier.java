@@ -295,8 +295,11 @@ public final class TreeVerifier {
       return;
     }
     // Every file has its hash by now, so copies that differ can be distinguished from equal ones.
-    new ReplicaCounter(locator, run.tree(), () -> !isCurrent(run))
-        .count(env.clock())
+    // The last checkpoint waits for the journal, so that a rebuild keeps the hashes of a completed
+    // run.
+    saveProgress(run.progress(null), LEASE_MILLIS)
+        .transform(
+            _ -> new ReplicaCounter(locator, run.tree(), () -> !isCurrent(run)).count(env.clock()))
         .onComplete(census -> {
           takingCensus.remove(run);
           if (census.failed()) {

@@ -15,7 +15,11 @@ public final class SafetyExitCode {
   private static final int MAX_ATTEMPTS = 4;
   private static final Set<String> REDUNDANCY_USED_UP =
       Set.of(
-          "objects-without-spare", "objects-concentrated", "tree-incomplete", "tree-unreachable");
+          "objects-without-spare",
+          "objects-concentrated",
+          "tree-incomplete",
+          "tree-disk-missing",
+          "tree-unreachable");
   private static final Set<String> FAILED =
       Set.of("component-failed", "pool-full", "pool-unwritable");
 
