@@ -48,7 +48,9 @@ final class SchemaTables {
   }
 
   private int version() throws SQLException {
-    var sql = "SELECT coalesce(max(version::int), 0) FROM " + qualify("flyway_schema_history");
+    var sql =
+        "SELECT coalesce(max(split_part(version, '.', 1)::int), 0) FROM "
+            + qualify("flyway_schema_history");
     return Integer.parseInt(strings(sql).getFirst());
   }
 
