@@ -29,11 +29,11 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.Set;
-import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -70,7 +70,7 @@ final class ReplicaContext {
   private final KeyedSerialExecutor backlogWrites = new KeyedSerialExecutor();
 
   private final Set<Future<?>> running = new HashSet<>();
-  private final SortedSet<String> absent = new TreeSet<>();
+  private final NavigableSet<String> absent = new TreeSet<>();
   private List<String> trees = List.of();
 
   ReplicaContext(LeaseTerm term, SourceConnector connector, SiteFollower.Link link) {
