@@ -194,8 +194,9 @@ class SiteCoordinatorIT {
 
   private long softDeleteDays(String bucket) {
     var sql =
-        "SELECT coalesce(soft_delete_seconds, 0) / 86400 FROM bucket WHERE '%s' IN (name, deleted_name)";
-    return catalog.sql(sql.formatted(bucket));
+        "SELECT coalesce(soft_delete_seconds, 0) / 86400 FROM bucket WHERE '%s' IN (name, deleted_name)"
+            .formatted(bucket);
+    return catalog.sql(sql);
   }
 
   private FeedCursor endOfLog() {
