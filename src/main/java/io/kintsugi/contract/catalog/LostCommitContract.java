@@ -28,6 +28,8 @@ public final class LostCommitContract {
   /// end now.
   public record ListDoubtedSessions(String node, @Nullable String processId) {}
 
+  /// A session that can no longer commit, but is not closed yet.
+  ///
   /// @param heldOrigins what the last search has left open, or null if there was none
   public record DoubtedSession(String sessionId, @Nullable List<String> heldOrigins) {}
 

@@ -59,18 +59,21 @@ public final class ObjectListQuery {
            ELSE left(walk.key, length($5) + walk.at + length($6) - 2) || $7 END
       """;
 
-  /// Selects the first key from the bound `%1$s` on.
+  /// Selects the first key from the bound `%s` on. A lost key has no bucket.
   private static final String STEP =
       """
-      SELECT *, strpos(substr(key, length($5) + 1), $6) AS at FROM (
-        (SELECT bucket_id, key, version_id, size_bytes, etag, created FROM object
-          WHERE bucket_id = b.bucket_id AND NOT marker AND key >= %1$s AND (key < $3 OR $3 = '')
-          ORDER BY key LIMIT 1)
-        UNION ALL
-        (SELECT NULL::int, key, NULL::uuid, NULL::bigint, NULL::text, NULL::timestamptz FROM expected_key
-          WHERE bucket_id = b.bucket_id AND NOT marker AND key >= %1$s AND (key < $3 OR $3 = '')
-          ORDER BY key LIMIT 1)
-        ORDER BY key, bucket_id LIMIT 1) first
+      SELECT CASE WHEN (e.key < o.key) IS NOT TRUE THEN o.bucket_id END AS bucket_id, first.key,
+             version_id, size_bytes, etag, created, strpos(substr(first.key, length($5) + 1), $6) AS at
+        FROM (SELECT bound, (
+                SELECT key FROM expected_key WHERE bucket_id = b.bucket_id AND NOT marker
+                   AND key >= bound AND (key < $3 OR $3 = '') ORDER BY key LIMIT 1) AS key
+                FROM (SELECT %s AS bound) step OFFSET 0) e
+        LEFT JOIN LATERAL (
+          SELECT bucket_id, key, version_id, size_bytes, etag, created FROM object
+           WHERE bucket_id = b.bucket_id AND NOT marker AND key >= bound AND (key < $3 OR $3 = '')
+           ORDER BY key LIMIT 1) o ON true,
+        LATERAL (SELECT least(e.key, o.key) AS key) first
+       WHERE first.key IS NOT NULL
       """;
 
   /// `$5` is the prefix, `$6` the delimiter and `$7` the successor of its last character.
@@ -86,14 +89,14 @@ public final class ObjectListQuery {
              version_id, size_bytes, etag, created, at > 0 AS common,
              bucket_id IS DISTINCT FROM (SELECT bucket_id FROM b) AS misdirected,
              (SELECT v.headers ->> 'x-amz-storage-class' FROM version v
-               WHERE v.version_id = walk.version_id
+               WHERE at = 0 AND v.version_id = walk.version_id
                  AND v.headers ->> 'x-amz-storage-class' IS NOT NULL) AS storage_class,
              (SELECT v.attributes ->> 'owner' FROM version v
-               WHERE v.version_id = walk.version_id
+               WHERE at = 0 AND v.version_id = walk.version_id
                  AND v.attributes ->> 'owner' IS NOT NULL) AS owner
         FROM walk ORDER BY n
       """
-          .formatted(STEP.formatted("$2"), STEP.formatted(NEXT_BOUND));
+          .formatted(STEP.formatted("$2::text"), STEP.formatted(NEXT_BOUND));
 
   private final Database db;
 

@@ -23,19 +23,23 @@ public final class VersionListQuery {
   private static final int MAX_PAGE_SIZE = 1000;
   private static final String NO_UPPER_BOUND = "";
 
-  /// Selects the first key from the bound `%1$s` on. A lost key has no bucket.
+  /// Selects the first key from the bound `%s` on. A lost key has no bucket.
   private static final String STEP =
       """
-      SELECT *, CASE WHEN $6 = '' THEN 0 ELSE strpos(substr(key, length($5) + 1), $6) END AS at FROM (
-        (SELECT bucket_id, key FROM object
-          WHERE bucket_id = b.bucket_id AND key >= %1$s AND (key < $3 OR $3 = '') ORDER BY key LIMIT 1)
-        UNION ALL
-        (SELECT NULL::int, key FROM expected_key WHERE NOT marker
-            AND bucket_id = b.bucket_id AND key >= %1$s AND (key < $3 OR $3 = '') ORDER BY key LIMIT 1)
-        UNION ALL
-        (SELECT NULL::int, key FROM expected_key WHERE marker
-            AND bucket_id = b.bucket_id AND key >= %1$s AND (key < $3 OR $3 = '') ORDER BY key LIMIT 1)
-        ORDER BY key, bucket_id LIMIT 1) first
+      SELECT CASE WHEN (e.key < o.key) IS NOT TRUE THEN o.bucket_id END AS bucket_id, first.key,
+             CASE WHEN $6 = '' THEN 0 ELSE strpos(substr(first.key, length($5) + 1), $6) END AS at
+        FROM (SELECT bound, least(
+                (SELECT key FROM expected_key WHERE bucket_id = b.bucket_id AND NOT marker
+                    AND key >= bound AND (key < $3 OR $3 = '') ORDER BY key LIMIT 1),
+                (SELECT key FROM expected_key WHERE bucket_id = b.bucket_id AND marker
+                    AND key >= bound AND (key < $3 OR $3 = '') ORDER BY key LIMIT 1)) AS key
+                FROM (SELECT %s AS bound) step OFFSET 0) e
+        LEFT JOIN LATERAL (
+          SELECT bucket_id, key FROM object
+           WHERE bucket_id = b.bucket_id AND key >= bound AND (key < $3 OR $3 = '')
+           ORDER BY key LIMIT 1) o ON true,
+        LATERAL (SELECT least(e.key, o.key) AS key) first
+       WHERE first.key IS NOT NULL
       """;
 
   /// Parameters: `$1` bucket, `$2` lower bound, `$3` upper bound, `$4` limit, `$5` prefix, `$6`
@@ -48,7 +52,7 @@ public final class VersionListQuery {
         SELECT o.*, walk.n + 1 FROM walk, b, LATERAL (%s) o WHERE walk.n < $4
       )
       """
-          .formatted(STEP.formatted("$2"), STEP.formatted(ObjectListQuery.NEXT_BOUND));
+          .formatted(STEP.formatted("$2::text"), STEP.formatted(ObjectListQuery.NEXT_BOUND));
 
   /// For the marker key `$8`, selects only versions older than sequence number `$9`. Keys and
   /// versions are also enumerated from their second copies, so that a lost row shows.
