@@ -56,11 +56,10 @@ record HiddenKeyReader(PassContext pass, BucketContext bucket, String key) {
 
     var history = new ArrayList<SourceVersion>();
     Consumer<SourceVersion> add =
-        found ->
-            history.add(
-                known.get(found.id()) instanceof SourceVersion copied && isSame(copied, found)
-                    ? copied
-                    : found);
+        found -> {
+          var copied = known.get(found.id());
+          history.add(copied != null && isSame(copied, found) ? copied : found);
+        };
     return SequentialFutures.forEach(
             List.copyOf(olderIds),
             id -> bucket.source().find(key, id).onSuccess(found -> found.ifPresent(add)))
