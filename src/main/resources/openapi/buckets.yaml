@@ -36,7 +36,7 @@ paths:
       summary: Create or update a bucket; existing objects are re-encoded to a new layout
       tags: [buckets]
       x-permission: admin
-      x-risks: [lower-protection, purge, writes-stop]
+      x-risks: [extra-space, lower-protection, purge, writes-stop]
       parameters:
         - name: If-Match
           in: header

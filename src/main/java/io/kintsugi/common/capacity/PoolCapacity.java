@@ -51,8 +51,13 @@ public final class PoolCapacity {
   public PoolCapacity(PoolSpace space) {
     this.space = space;
     topology = PoolTopology.of(space.states());
-    free = CapacityModel.ofFreeSpace(space.origins(), topology, 0);
+    free = CapacityModel.ofFreeSpace(space.origins(), writeTopology(), 0);
     withoutData = CapacityModel.ofFreeSpace(space.origins(), topology, 1);
+  }
+
+  /// A single node with two failure domains has room while one of them is away.
+  private PoolTopology writeTopology() {
+    return topology.spansNodes() ? topology : topology.forNewWrites();
   }
 
   public PoolSpace space() {
@@ -135,7 +140,7 @@ public final class PoolCapacity {
             ? Map.of(
                 new BucketLayout(defaultLayout(), BucketLayout.Kind.DEGRADE), List.<Bucket>of())
             : buckets.stream().collect(Collectors.groupingBy(BucketLayout::of));
-    var total = CapacityModel.ofTotalSpace(space.origins(), topology);
+    var total = CapacityModel.ofTotalSpace(space.origins(), writeTopology());
     return byLayout.entrySet().stream()
         .map(entry ->
             new LayoutCapacity(

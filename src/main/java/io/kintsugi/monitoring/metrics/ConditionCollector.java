@@ -515,7 +515,10 @@ final class ConditionCollector {
     }
     var durability = collector.durability();
     if (durability != null) {
-      double degraded = durability.buckets().stream().mapToDouble(b -> b.countDegraded()).sum();
+      double degraded =
+          durability.buckets().stream()
+              .mapToDouble(b -> Math.max(b.countDegraded(), b.concentratedObjects()))
+              .sum();
       sink.accept(ConditionGauge.OBJECTS_DEGRADED, Map.of(), degraded);
       sink.accept(
           ConditionGauge.OBJECTS_AWAITING_UPLOAD,

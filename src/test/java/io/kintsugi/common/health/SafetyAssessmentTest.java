@@ -138,6 +138,18 @@ public class SafetyAssessmentTest {
   }
 
   @Test
+  void spareShardsOnOneOfSeveralDisksAreNoReassurance() {
+    var counts = Map.of("2", 9L);
+    var layout = new ErasureLayout(3, 2);
+    store(
+        new BucketDurability(
+            "b", layout, 9, 9, 0, counts, AT, true, List.of(), null, null, AwaitingUpload.NONE, 9));
+
+    assertThat(codes()).containsExactly("objects-concentrated");
+    assertThat(assessment.toVerdict().detail()).isEmpty();
+  }
+
+  @Test
   void missingInputEndsAllReassuranceButHidesNoLoss() {
     store(bucket("a", 2));
     assessment.add("input-missing", List.of("alerts"), "");

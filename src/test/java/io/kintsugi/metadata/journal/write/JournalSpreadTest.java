@@ -28,4 +28,14 @@ class JournalSpreadTest {
                 holders, TopologyFixture.down(TopologyFixture.down(POOL, "b"), "c")))
         .isFalse();
   }
+
+  @Test
+  void copiesGoToEveryDiskBeforeOneGetsTwo() {
+    var pool = TopologyFixture.directories(3, 1, 1);
+
+    assertThat(JournalPlacementPolicy.choose(pool, List.of(), Set.of(), Set.of(), 3))
+        .extracting(origin -> origin.hardware())
+        .containsExactlyInAnyOrder("a", "b", "c");
+    assertThat(JournalPlacementPolicy.isConcentrated(List.of("a1", "a2", "a3"), pool)).isTrue();
+  }
 }

@@ -120,7 +120,7 @@ public record BucketResource(RuntimeEnvironment env) {
     var ifMatch = VersionEtags.ifMatch(httpRequest);
     var accepted = httpRequest.acceptedRisks();
     var change = httpRequest.body(body -> readChange(name, body, ifMatch, accepted));
-    return resolveAutomaticLayout(change)
+    return resolveAutomaticLayout(change, accepted)
         .compose(resolved -> LayoutChangeCheck.requireWritable(env.bus(), resolved, accepted))
         .compose(resolved -> env.bus().request(CatalogContract.UPDATE_BUCKET, resolved))
         .compose(bucket -> toResponse(RestResponse.OK, bucket))
@@ -148,7 +148,7 @@ public record BucketResource(RuntimeEnvironment env) {
 
   /// A bucket that returns to automatic gets its layout at once. It keeps its parity, unless the
   /// caller accepts the layout of a new bucket.
-  private Future<UpdateBucket> resolveAutomaticLayout(UpdateBucket change) {
+  private Future<UpdateBucket> resolveAutomaticLayout(UpdateBucket change, AcceptedRisks accepted) {
     if (change.layoutMode() != LayoutMode.AUTO) {
       return Future.succeededFuture(change);
     }
@@ -159,11 +159,14 @@ public record BucketResource(RuntimeEnvironment env) {
         .map(_ -> {
           var pool = new PoolCapacity(space.result());
           var advisor = new LayoutAdvisor(pool, totals.result().buckets(), false);
-          return change.withAutomaticLayout(
+          var layout =
               Boolean.TRUE.equals(change.confirmLowerProtection())
                   ? pool.defaultLayout()
-                  : advisor.findNext(bucket.result()),
-              bucket.result().version());
+                  : advisor.findNext(bucket.result());
+          if (layout != null && advisor.needsConsent(bucket.result(), layout)) {
+            accepted.require(Risk.EXTRA_SPACE, advisor.describePlan(bucket.result(), layout));
+          }
+          return change.withAutomaticLayout(layout, bucket.result().version());
         });
   }
 
