@@ -14,7 +14,7 @@ public final class TestVersions {
         key, id, 0, id.startsWith("m") ? null : "etag", Instant.ofEpochSecond(second), latest);
   }
 
-  public static LocalVersion copyOf(SourceVersion v, String source) {
+  public static LocalVersion importedCopyOf(SourceVersion v, String source) {
     return new LocalVersion(
         v.key(),
         "x" + v.id(),

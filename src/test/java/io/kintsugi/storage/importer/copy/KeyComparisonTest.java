@@ -1,6 +1,6 @@
 package io.kintsugi.storage.importer.copy;
 
-import static io.kintsugi.storage.importer.TestVersions.copyOf;
+import static io.kintsugi.storage.importer.TestVersions.importedCopyOf;
 import static io.kintsugi.storage.importer.TestVersions.originalOf;
 import static io.kintsugi.storage.importer.TestVersions.version;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -30,15 +30,15 @@ class KeyComparisonTest {
     var source =
         List.of(
             version("k", "a", 1, false), version("k", "b", 2, false), version("k", "c", 3, true));
-    var gone = copyOf(version("k", "gone", 0, false), "ours");
-    var other = copyOf(version("k", "other", 0, false), "theirs");
+    var gone = importedCopyOf(version("k", "gone", 0, false), "ours");
+    var other = importedCopyOf(version("k", "other", 0, false), "theirs");
     var local =
         List.of(
             gone,
             other,
-            copyOf(source.get(0), "ours"),
-            copyOf(source.get(2), "ours"),
-            copyOf(source.get(1), "ours"));
+            importedCopyOf(source.get(0), "ours"),
+            importedCopyOf(source.get(2), "ours"),
+            importedCopyOf(source.get(1), "ours"));
 
     var comparison = KeyComparison.of(source, local, "ours");
 
