@@ -178,6 +178,8 @@ class DegradedStatusAlertTest {
     cases.put(OriginState.CREDENTIAL_REFUSED, new Case(HealthStatus.UNHEALTHY, "OriginDown"));
     cases.put(
         OriginState.RETENTION_CONFLICT, new Case(HealthStatus.HEALTHY, "OriginRetentionConflict"));
+    // A lasting property of the server, which the verdict reports.
+    cases.put(OriginState.CANNOT_FLUSH, new Case(HealthStatus.HEALTHY, null));
     for (var field : OriginState.class.getFields()) {
       var flag = (String) field.get(null);
       assertThat(cases).as("the alert for the flag %s", flag).containsKey(flag);

@@ -48,7 +48,7 @@ class KintsugiCliTest {
   void printsHelpWithoutArguments() {
     var result = run();
     assertThat(result.code()).isZero();
-    assertThat(result.out()).isEqualTo(run("--help").out()).contains("data is lost");
+    assertThat(result.out()).isEqualTo(run("--help").out()).contains("3 data lost");
   }
 
   @Test
@@ -621,7 +621,8 @@ class KintsugiCliTest {
     assertThat(launcher.find()).isTrue();
     var overview = run("--help").out();
     assertThat(run("help").out()).isEqualTo(overview);
-    for (var name : launcher.group(1).split(" \\| ", -1)) {
+    // Only the script of `server` runs `serve-volumes`.
+    for (var name : launcher.group(1).replace(" | serve-volumes", "").split(" \\| ", -1)) {
       assertThat(overview).contains(" " + name);
       assertThat(run("help", name).out())
           .startsWith("Usage: kintsugi " + name)
