@@ -57,7 +57,8 @@ final class SchemaReference {
 
   private static final String TRIGGERS =
       """
-      SELECT replace(pg_get_triggerdef(oid, true), 'CREATE ', '') FROM pg_trigger
+      SELECT regexp_replace(replace(pg_get_triggerdef(oid, true), 'CREATE ', ''), '[[:space:]]+', ' ', 'g')
+        FROM pg_trigger
        WHERE tgrelid = ?::regclass AND NOT tgisinternal ORDER BY tgname
       """;
 
