@@ -88,6 +88,8 @@ public final class LostRowCheck {
     });
   }
 
+  /// Checks the buckets that a list should have had.
+  ///
   /// @param listed the names in the response
   public Future<?> requireAllBuckets(ListBuckets request, List<String> listed) {
     return request.selection() != ListBuckets.Selection.ALL

@@ -79,7 +79,7 @@ public final class ObjectCommitter {
       WritePrecondition condition,
       @Nullable BucketEventType event,
       WriteSession.Reservation reservation) {
-    var checksum = body.checksum();
+    var checksum = result.checksum();
     var info =
         new ObjectInfo(
             job.sizeBytes(),
@@ -123,7 +123,7 @@ public final class ObjectCommitter {
             job.sizeBytes(),
             result.etag(),
             result.segments(),
-            body.checksum());
+            result.checksum());
     return commit(job, reservation, body, CatalogMultipartContract.COMMIT_PART, request)
         .onSuccess(_ -> notifyHealerIfDegraded(result))
         .map(part ->

@@ -7,6 +7,7 @@ import io.kintsugi.common.transfer.UploadReceiver;
 import io.kintsugi.common.transfer.UploadTarget;
 import io.kintsugi.common.transfer.WriteMemory;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.model.checksum.BodyChecksum;
 import io.kintsugi.contract.model.checksum.ObjectChecksum;
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.core.FailureCode;
@@ -43,8 +44,9 @@ public final class ObjectDataWriter implements UploadTarget {
   private long suspendOffset;
   private long receivedBytes;
 
-  /// The written segments and the ETag, which is a hex MD5.
-  public record WriteResult(String versionId, String etag, List<Segment> segments) {
+  /// The written segments, the ETag, which is a hex MD5, and the checksum of the body.
+  public record WriteResult(
+      String versionId, String etag, List<Segment> segments, @Nullable BodyChecksum checksum) {
     int degradedSegmentCount() {
       return (int)
           segments.stream()
@@ -231,7 +233,7 @@ public final class ObjectDataWriter implements UploadTarget {
   }
 
   /// Checks the declared size and seals the last segment.
-  Future<WriteResult> finish(@Nullable ObjectChecksum checksum) {
+  Future<WriteResult> finish(@Nullable BodyChecksum checksum) {
     if (failure != null) {
       return Future.failedFuture(failure);
     }
@@ -255,20 +257,20 @@ public final class ObjectDataWriter implements UploadTarget {
                 : etagHasher.finish());
   }
 
-  private Future<WriteResult> finish(String md5, @Nullable ObjectChecksum checksum) {
+  private Future<WriteResult> finish(String md5, @Nullable BodyChecksum checksum) {
     var current = segment;
     if (failure != null || current == null) {
       return Future.failedFuture(failure != null ? failure : notOpen());
     }
     if (checksum != null) {
-      recordChecksum(current, checksum);
+      recordChecksum(current, checksum.checksum());
     }
     return current
         .finish(job.isPart() ? null : md5, job.isPart() ? md5 : null)
         .map(finished -> {
           requireSession();
           segments.add(finished);
-          return new WriteResult(versionId.toString(), md5, List.copyOf(segments));
+          return new WriteResult(versionId.toString(), md5, List.copyOf(segments), checksum);
         });
   }
 

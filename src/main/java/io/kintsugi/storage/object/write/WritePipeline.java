@@ -83,7 +83,8 @@ public final class WritePipeline {
     /// Reserves the memory, opens the writer and completes when it has accepted all data.
     Future<Void> writeTo(ObjectDataWriter writer, WriteMemory memory);
 
-    /// Returns the checksum of the data once it has ended, unless it was known before.
+    /// Returns the checksum of the data once it has ended, unless it was known before. It is called
+    /// only once, because finishing a digest resets it.
     @Nullable BodyChecksum checksum();
 
     boolean isCallerWaiting();
@@ -218,7 +219,7 @@ public final class WritePipeline {
     // Starting from a future ensures that a thrown exception also releases the memory.
     return Future.succeededFuture()
         .compose(_ -> body.writeTo(writer, memory))
-        .compose(_ -> writer.finish(BodyChecksum.checksumOf(body.checksum())))
+        .compose(_ -> writer.finish(body.checksum()))
         .onFailure(cause -> writer.abort(KintsugiException.from(cause)))
         .onComplete(_ -> memory.close());
   }
