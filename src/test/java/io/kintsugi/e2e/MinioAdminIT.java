@@ -138,6 +138,19 @@ class MinioAdminIT {
   }
 
   @Test
+  void fifoQuotaOfOlderClientsIsRefused() throws Exception {
+    var request =
+        """
+        body='{"quota": 1, "quotatype": "fifo"}'
+        curl -s -X PUT -d "$body" --aws-sigv4 aws:amz:us-east-1:s3 -u "$MINIO_ROOT_USER:$MINIO_ROOT_PASSWORD" \
+          -H 'Content-Type: application/json' -H "x-amz-content-sha256: $(printf %s "$body" | sha256sum | cut -c-64)" \
+          "$MINIO_URL/minio/admin/v3/set-bucket-quota?bucket=uploads"
+        """;
+
+    assertThat(mc(request)).contains("Only a hard limit");
+  }
+
+  @Test
   void aliasSetOfTheImageChecksTheKeys() throws Exception {
     var scripts = Files.createDirectories(work.resolve("image/deploy/container"));
     Files.writeString(scripts.resolve("ports.sh"), "s3_url() { echo \"$MINIO_URL\"; }");
