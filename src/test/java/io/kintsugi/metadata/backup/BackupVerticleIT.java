@@ -104,7 +104,7 @@ class BackupVerticleIT {
     var original = sql(credentials);
     var backup = backup();
     assertThat(backup)
-        .startsWith("kintsugi-backup version=4 cluster=c1 ")
+        .startsWith("kintsugi-backup version=5 cluster=c1 ")
         .doesNotContain("hunter2");
     sql("DELETE FROM access.app_user; INSERT INTO access.app_user VALUES ('later', '{}')");
 
@@ -447,9 +447,9 @@ class BackupVerticleIT {
     assertRefused(backup.substring(0, middle), FailureCode.INVALID_REQUEST, "damaged");
     assertRefused(
         backup.replace("cluster=c1", "cluster=c2"), FailureCode.INVALID_REQUEST, "damaged");
-    assertRefused(backup.replace("version=4", "version=5"), FailureCode.CONFLICT, "newer store");
+    assertRefused(backup.replace("version=5", "version=6"), FailureCode.CONFLICT, "newer store");
     assertRefused(
-        backup.replace("version=4", "version=2"), FailureCode.CONFLICT, "kintsugi import");
+        backup.replace("version=5", "version=2"), FailureCode.CONFLICT, "kintsugi import");
 
     sql("UPDATE cluster SET cluster_id = 'c2'");
     assertRefused(backup, FailureCode.CONFLICT, "from cluster c1, but this is cluster c2");
