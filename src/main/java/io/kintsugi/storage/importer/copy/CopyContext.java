@@ -3,7 +3,6 @@ package io.kintsugi.storage.importer.copy;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteResult;
-import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.core.ByteRateLimiter;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;

@@ -7,7 +7,6 @@ import io.kintsugi.core.Pure;
 import io.kintsugi.storage.importer.copy.DeletionHold;
 import io.kintsugi.storage.importer.copy.DeletionHold.Decision;
 import io.kintsugi.storage.importer.copy.DeletionHold.Reason;
-import io.kintsugi.storage.importer.copy.DeletionRound;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
