@@ -4,7 +4,6 @@ import io.kintsugi.common.journal.StoredPolicyCodec;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginRegistryContract.CheckPoolChange;
 import io.kintsugi.contract.risk.AcceptedRisks;
-import io.kintsugi.core.Pure;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Instant;
@@ -15,7 +14,6 @@ import java.util.stream.Stream;
 
 /// Finds what a backup would do to the pool, whose origins may have changed since: it restores the
 /// pool's settings, and the health overrides that have not expired.
-@Pure
 final class RestoredPoolChange {
   private RestoredPoolChange() {}
 
