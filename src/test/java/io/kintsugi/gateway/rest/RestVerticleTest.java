@@ -283,7 +283,7 @@ class RestVerticleTest extends RestFixture {
                   .replace("{id}", "disk-1")
                   .replace("{name}", "user-uploads")
                   .replace("{file}", "swagger-ui.css")
-              + (template.endsWith("/file") ? "?key=a.jpg" : "");
+              + (template.matches(".*/(file|mark-corrupt)") ? "?key=a.jpg" : "");
       var body =
           switch (template) {
             case "/admin/logging" -> "{\"levels\":{\"scan\":\"debug\"}}";

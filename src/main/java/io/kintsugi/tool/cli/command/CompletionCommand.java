@@ -26,6 +26,11 @@ public final class CompletionCommand extends Subcommand implements Callable<Inte
   private static CommandLine withNodeCommands(CommandLine root) {
     for (var name : NodeCommands.descriptions().keySet()) {
       var parser = NodeCommands.parser(name);
+      // The command is about to inherit the client's option of that name.
+      var acceptRisk = parser.getCommandSpec().findOption("--accept-risk");
+      if (acceptRisk != null) {
+        parser.getCommandSpec().remove(acceptRisk);
+      }
       if (name.equals(NodeCommands.CONFIG_CHECK)) {
         root.addSubcommand(
             "config", new CommandLine(CommandSpec.create()).addSubcommand("check", parser));
