@@ -20,6 +20,18 @@ CREATE TABLE expected_version (
   alias      text
 ) WITH (autovacuum_vacuum_scale_factor = 0.05);
 
+-- The retained versions.
+CREATE TABLE expected_retained (
+  bucket_id   integer NOT NULL,
+  key         text COLLATE "C" NOT NULL,
+  seq         bigint NOT NULL,
+  version_id  uuid NOT NULL,
+  deleted_seq bigint NOT NULL,
+  deleted_at  timestamptz NOT NULL,
+  kept        boolean NOT NULL,
+  undoable    boolean NOT NULL
+) WITH (autovacuum_vacuum_scale_factor = 0.05);
+
 -- The multipart uploads that were not aborted.
 CREATE TABLE expected_upload (
   upload_id  uuid NOT NULL,
@@ -75,6 +87,8 @@ BEGIN
     ('expected_version', 'version', 'version_id',
      '@.version_id, @.bucket_id, @.key, @.seq,'
      ' CASE WHEN @.null_version THEN ''null'' ELSE @.attributes ->> ''import:id'' END', '@.noncurrent'),
+    ('expected_retained', 'retained_version', 'bucket_id, key, seq, version_id',
+     '@.bucket_id, @.key, @.seq, @.version_id, @.deleted_seq, @.deleted_at, @.kept, @.undoable', 'true'),
     ('expected_upload', 'upload', 'upload_id', '@.upload_id, @.bucket_id, @.key, @.version_id',
      '@.state <> ''aborted'''),
     ('expected_part', 'part', 'upload_id, number', '@.upload_id, @.number', 'true'),
@@ -111,6 +125,8 @@ END $$;
 
 CREATE INDEX expected_version_order ON expected_version (bucket_id, key, seq DESC);
 CREATE INDEX expected_version_alias ON expected_version (bucket_id, key, alias) WHERE alias IS NOT NULL;
+CREATE INDEX expected_retained_kept ON expected_retained (deleted_seq) WHERE kept;
+CREATE INDEX expected_retained_inferred ON expected_retained (bucket_id) WHERE undoable OR kept;
 CREATE INDEX expected_upload_open ON expected_upload (bucket_id, key) WHERE version_id IS NULL;
 CREATE INDEX expected_upload_version ON expected_upload (version_id) WHERE version_id IS NOT NULL;
 
@@ -180,6 +196,76 @@ BEGIN
     SELECT version_id FROM expected_version WHERE bucket_id = bucket AND key = wanted
      ORDER BY seq DESC LIMIT depth) newest;
   RETURN require_key(bucket, wanted);
+END $$;
+
+CREATE FUNCTION require_retained_row(id uuid, bucket integer, wanted text) RETURNS boolean
+LANGUAGE plpgsql STABLE SET plan_cache_mode = force_generic_plan SET enable_seqscan = off AS $$
+BEGIN
+  IF (SELECT (version_id, bucket_id, key) = (id, bucket, wanted)
+        FROM retained_version WHERE version_id = id LIMIT 1) IS NOT TRUE THEN
+    PERFORM report_lost_row('retained_version');
+  END IF;
+  RETURN require_version_row(id, bucket, wanted);
+END $$;
+
+-- Covers a key and its newest `depth` retained versions below a sequence number.
+CREATE FUNCTION require_retained(bucket integer, wanted text, below bigint, depth integer) RETURNS boolean
+LANGUAGE plpgsql STABLE SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+SET enable_sort = off AS $$
+BEGIN
+  PERFORM require_retained_row(version_id, bucket, wanted) FROM (
+    SELECT version_id FROM expected_retained WHERE bucket_id = bucket AND key = wanted AND seq < below
+     ORDER BY seq DESC LIMIT depth) newest;
+  RETURN require_key(bucket, wanted);
+END $$;
+
+-- Covers a page of the kept versions. A NULL label or id selects all.
+CREATE FUNCTION require_kept(label text, after bigint, max bigint, id uuid) RETURNS boolean
+LANGUAGE plpgsql STABLE SET plan_cache_mode = force_generic_plan SET enable_seqscan = off AS $$
+BEGIN
+  PERFORM require_retained_row(version_id, bucket_id, key) FROM (
+    SELECT * FROM expected_retained WHERE kept AND deleted_seq > after AND (id IS NULL OR version_id = id)
+       AND (label IS NULL OR bucket_id = (SELECT bucket_id FROM bucket n WHERE bucket_label(n) = label))
+     ORDER BY deleted_seq LIMIT max) page;
+  RETURN true;
+END $$;
+
+-- Covers what a purge has left of its scope.
+CREATE FUNCTION require_purged(bucket integer, through_seq bigint, before timestamptz) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  PERFORM require_retained_row(version_id, bucket, key) FROM (
+    SELECT * FROM expected_retained WHERE bucket_id = bucket AND deleted_seq <= through_seq AND NOT kept
+       AND (deleted_at >= before AND corrected_time(deleted_at) >= before) IS NOT TRUE LIMIT 1000) rest;
+  RETURN true;
+END $$;
+
+-- Whether the last rebuild left rows missing. Another would not restore them.
+CREATE FUNCTION has_accepted_gaps() RETURNS boolean LANGUAGE sql STABLE AS $$
+  SELECT EXISTS (SELECT FROM cluster WHERE accepted_missing_rows > 0)
+$$;
+
+-- Covers the deleted buckets that have something to restore.
+CREATE FUNCTION require_deleted_buckets() RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  PERFORM report_lost_row('bucket') FROM (
+    SELECT bucket_id, true FROM bucket_usage WHERE retained_versions > 0
+    EXCEPT SELECT bucket_id, isfinite(created) FROM bucket) lost WHERE NOT has_accepted_gaps();
+  RETURN true;
+END $$;
+
+-- Covers the segments of a version, and as many locations of each as a read needs.
+CREATE FUNCTION require_segments(owner uuid) RETURNS boolean LANGUAGE plpgsql STABLE
+SET plan_cache_mode = force_generic_plan SET enable_seqscan = off AS $$
+BEGIN
+  PERFORM report_lost_row('segment or location') FROM version v
+    WHERE version_id = owner AND holds_data(v) AND NOT has_accepted_gaps() AND v.segments > (
+      SELECT count(*) FILTER (WHERE s.owner_id = owner AND s.live AND s.k <= (
+               SELECT count(*) FILTER (WHERE l.write_id = s.write_id AND l.length >= 0)
+                 FROM location l WHERE l.write_id = s.write_id))
+        FROM (SELECT * FROM segment WHERE write_id = owner
+              UNION ALL SELECT * FROM segment WHERE owner_id = owner AND owner_id <> write_id) s);
+  RETURN true;
 END $$;
 
 CREATE FUNCTION require_upload(id uuid) RETURNS boolean LANGUAGE plpgsql STABLE
@@ -265,6 +351,159 @@ BEGIN
   PERFORM report_lost_row('bucket_document')
     WHERE (SELECT count(*) FROM bucket_document) < (SELECT count(*) FROM expected_document);
   RETURN true;
+END $$;
+
+-- As before, but it checks the keys and versions that it passes over, which reads them a second time.
+CREATE OR REPLACE FUNCTION history_page(
+  bucket integer, moment timestamptz, prefixes text[], keys text[], folders boolean,
+  from_key text, below bigint, max_rows integer)
+RETURNS TABLE (entry text, head_id uuid, target_id uuid, folder boolean, resume_below bigint)
+LANGUAGE plpgsql STABLE SET plan_cache_mode = force_generic_plan SET enable_sort = off
+SET enable_bitmapscan = off SET enable_seqscan = off AS $$
+DECLARE
+  top CONSTANT bigint := 9223372036854775807;
+  deadline CONSTANT timestamptz := clock_timestamp() + interval '1 second';
+  -- NULL without a moment, which leaves is_past unknown.
+  ahead CONSTANT timestamptz := CASE corrected_time('infinity') <= moment
+    WHEN true THEN clock_timestamp() WHEN false THEN 'infinity' END;
+  budget integer := 25000;
+  lowest text COLLATE "C" := from_key;
+  start text COLLATE "C";
+  exact boolean;
+  -- The next key of each table. They are kept, because a search may have to pass many dead entries.
+  next_head text COLLATE "C" := '';
+  next_retained text COLLATE "C" := '';
+  horizon text COLLATE "C" := '';
+  nothing record;
+  live record;
+  kept record;
+  head record;
+  best record;
+  other record;
+  slash integer;
+  reached text COLLATE "C";
+BEGIN
+  SELECT key, version_id, seq, marker, false AS matches INTO nothing FROM version WHERE false;
+  FOR start, exact IN SELECT unnest(prefixes) COLLATE "C", false
+                      UNION SELECT unnest(keys), true ORDER BY 1, 2 LOOP
+    IF lowest < start THEN
+      lowest := start;
+      below := top;
+    END IF;
+    WHILE starts_with(lowest, start) AND (lowest = start OR NOT exact) LOOP
+      IF max_rows = 0 OR budget <= 0 OR (budget < 25000 AND clock_timestamp() > deadline) THEN
+        RETURN QUERY SELECT lowest, NULL::uuid, NULL::uuid, false, below;
+        RETURN;
+      END IF;
+      IF next_retained < lowest OR next_retained = '' THEN
+        SELECT r.key, r.version_id, r.seq, marker,
+               coalesce(is_past(coalesce(committed, created), moment, ahead)
+                        AND NOT is_past(deleted_at, moment, ahead), NOT marker) AS matches INTO kept
+          FROM (SELECT * FROM retained_version WHERE bucket_id = bucket AND key >= lowest
+                 ORDER BY key, seq DESC LIMIT 1) r LEFT JOIN version USING (version_id);
+        next_retained := kept.key;
+      END IF;
+      IF next_head < lowest OR next_head = '' THEN
+        -- After a mass deletion, the search for a head must not run to the end of the bucket.
+        IF horizon < lowest OR horizon = '' THEN
+          horizon := (SELECT key FROM retained_version WHERE bucket_id = bucket AND key >= next_retained
+                       ORDER BY key OFFSET 100 LIMIT 1);
+        END IF;
+        SELECT o.key, version_id, seq, marker,
+               coalesce(is_past(coalesce(committed, created), moment, ahead), NOT marker) AS matches INTO live
+          FROM (SELECT key, version_id FROM object WHERE bucket_id = bucket AND key >= lowest
+                   AND key <= coalesce(horizon, repeat(chr(1114111), 256))
+                 ORDER BY key LIMIT 1) o LEFT JOIN version USING (version_id);
+        next_head := coalesce(live.key, horizon);
+      END IF;
+      -- A key with noncurrent versions always has a head.
+      entry := least(next_head, next_retained);
+      reached := least(entry, CASE WHEN exact THEN start ELSE start || repeat(chr(1114111), 256) END);
+      IF entry < lowest OR (live.key = entry AND live.seq IS NULL) THEN
+        PERFORM report_lost_row('object, version or retained_version');
+      END IF;
+      PERFORM report_lost_row('object') FROM expected_key e
+        WHERE e.bucket_id = bucket AND e.marker = ANY ('{f,t}') AND e.key >= lowest AND e.key <= reached
+          AND e.key IS DISTINCT FROM live.key
+      UNION ALL SELECT report_lost_row('retained_version') FROM expected_retained e
+        WHERE e.bucket_id = bucket AND e.key >= lowest AND e.key <= reached
+          AND reached IS DISTINCT FROM next_retained
+      UNION ALL SELECT report_lost_row('retained_version') FROM expected_retained e
+        WHERE e.bucket_id = bucket AND e.key >= lowest AND e.key < reached AND reached = next_retained;
+      EXIT WHEN entry IS NULL OR NOT starts_with(entry, start) OR (exact AND entry <> start);
+      IF entry <> lowest THEN
+        below := top;
+      END IF;
+      budget := budget - 10;
+
+      IF live.key = entry THEN
+        head := live;
+      ELSE
+        head := nothing;
+      END IF;
+      best := head;
+      -- Each search stops at its first match, or at its 200th row. The newer result decides.
+      IF NOT head.matches THEN
+        SELECT * INTO best FROM (
+          SELECT version_id, seq, marker,
+                 coalesce(is_past(coalesce(committed, created), moment, ahead), NOT marker) AS matches,
+                 row_number() OVER (ORDER BY seq DESC ROWS UNBOUNDED PRECEDING) AS n
+            FROM version WHERE bucket_id = bucket AND key = entry AND noncurrent AND seq < below) v
+         WHERE matches OR n = 200 LIMIT 1;
+        budget := budget - coalesce(2 * best.n - 1, 0);
+      END IF;
+      IF (kept.key = entry AND kept.seq > coalesce(best.seq, -1)
+          AND (moment IS NOT NULL OR head.marker IS NOT false)) IS NOT true THEN
+        NULL;
+      ELSIF kept.matches THEN
+        best := kept;
+      ELSE
+        SELECT * INTO other FROM (
+          SELECT r.version_id, r.seq, v.marker,
+                 coalesce(is_past(v.since, moment, ahead) AND NOT is_past(r.deleted_at, moment, ahead),
+                          NOT v.marker) AS matches,
+                 row_number() OVER (ORDER BY r.seq DESC ROWS UNBOUNDED PRECEDING) AS n
+            FROM retained_version r, LATERAL (
+              SELECT marker, coalesce(committed, created) AS since FROM version
+               WHERE version_id = r.version_id OFFSET 0) v
+           WHERE r.bucket_id = bucket AND r.key = entry
+             AND r.seq < below AND r.seq > coalesce(best.seq, -1)) v
+         WHERE matches OR n = 200 LIMIT 1;
+        IF FOUND THEN
+          best := other;
+          budget := budget - (2 * other.n - 1);
+        END IF;
+      END IF;
+      -- A lost version that is newer than the best one might have been the target.
+      PERFORM require_version_row(e.version_id, bucket, entry) FROM expected_version e
+        WHERE head.matches IS NOT true AND e.bucket_id = bucket AND e.key = entry
+          AND e.seq < below AND e.seq > coalesce(best.seq, -1)
+      UNION ALL SELECT require_retained_row(e.version_id, bucket, entry) FROM expected_retained e
+        WHERE (moment IS NOT NULL OR head.marker IS NOT false) AND e.bucket_id = bucket AND e.key = entry
+          AND e.seq < below AND e.seq > coalesce(best.seq, -1);
+      IF NOT best.matches THEN
+        lowest := entry;
+        below := best.seq;
+        CONTINUE;
+      END IF;
+
+      lowest := entry || chr(1);
+      below := top;
+      head_id := head.version_id;
+      target_id := CASE WHEN NOT best.marker THEN best.version_id END;
+      CONTINUE WHEN target_id IS NULL AND (folders OR head.marker IS NOT false);
+      CONTINUE WHEN folders AND moment IS NULL AND target_id = head_id;
+      slash := strpos(substr(entry, length(start) + 1), '/');
+      folder := folders AND slash > 0;
+      IF folder THEN
+        entry := left(entry, length(start) + slash);
+        -- '0' follows '/'.
+        lowest := left(entry, -1) || '0';
+      END IF;
+      max_rows := max_rows - 1;
+      RETURN NEXT;
+    END LOOP;
+  END LOOP;
 END $$;
 
 ---- Lost commits ----------------------------------------------------------------------------------

@@ -18,6 +18,8 @@ import io.kintsugi.contract.catalog.CatalogContract.VerificationSample;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.CreateSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadSnapshot;
+import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.object.ByteRange;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.model.shard.Segment;
@@ -126,7 +128,8 @@ class LargeObjectCostIT {
     catalog.sql("DELETE FROM segment WHERE write_id = md5('lost1.1')::uuid");
 
     assertThatThrownBy(() -> ordinals("lost", 0, Long.MAX_VALUE))
-        .hasMessageContaining("lacks a segment");
+        .hasMessageContaining("The database is damaged");
+    catalog.call(CatalogJournalContract.SET_FENCE, new SetFence(FenceCode.READY, null, null));
   }
 
   private static List<Integer> ordinals(String bucket, long first, long last) {

@@ -1,15 +1,22 @@
 package io.kintsugi.metadata.catalog;
 
+import static io.kintsugi.contract.catalog.CatalogRetainedContract.PURGE_RETAINED;
+import static io.kintsugi.contract.retention.BucketRestoreContract.CANCEL_RESTORE;
+import static io.kintsugi.contract.retention.BucketRestoreContract.CREATE_RESTORE;
+import static io.kintsugi.contract.retention.BucketRestoreContract.LIST_HISTORY;
+import static io.kintsugi.contract.retention.BucketRestoreContract.RESTORE_PAGE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
+import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
@@ -25,14 +32,21 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.FindUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.ListParts;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.PurgeRetained;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.importer.CatalogImportContract;
 import io.kintsugi.contract.importer.CatalogImportContract.GetKeyHistories;
 import io.kintsugi.contract.importer.CatalogImportContract.ListKeys;
+import io.kintsugi.contract.importer.KeptVersionContract;
+import io.kintsugi.contract.importer.KeptVersionContract.DiscardKept;
+import io.kintsugi.contract.importer.KeptVersionContract.ListKept;
 import io.kintsugi.contract.importer.SiteFeedContract;
 import io.kintsugi.contract.importer.SiteFeedContract.ReadSiteHistories;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.retention.BucketRestoreContract.ListHistory;
+import io.kintsugi.contract.retention.BucketRestoreContract.NewRestore;
+import io.kintsugi.contract.retention.BucketRestoreContract.RestoreScope;
 import io.kintsugi.contract.tree.CatalogTreeContract;
 import io.kintsugi.contract.tree.CatalogTreeContract.FileName;
 import io.kintsugi.contract.tree.CatalogTreeContract.FindFileRecords;
@@ -168,7 +182,7 @@ class LostRowIT {
   }
 
   @Test
-  void objectWithLostSegmentOrLocationsIsUnavailable() {
+  void lostSegmentOrLocationsFenceUnlessARebuildHasAcceptedGaps() {
     catalog.createBucket("shards");
     var session = catalog.openSession();
     lose(
@@ -179,9 +193,101 @@ class LostRowIT {
 
     for (var key : List.of("a", "b")) {
       var find = new FindObject("shards", key, null);
-      assertThat(catalog.expectFailure(CatalogContract.FIND_OBJECT, find).code())
-          .isEqualTo(FailureCode.UNAVAILABLE);
+      assertDamaged(CatalogContract.FIND_OBJECT, find);
+      catalog.sql("UPDATE cluster SET accepted_missing_rows = 2");
+      var failure = catalog.expectFailure(CatalogContract.FIND_OBJECT, find);
+      catalog.sql("UPDATE cluster SET accepted_missing_rows = 0");
+      assertThat(failure).hasMessageContaining("lacks a segment");
+      assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
     }
+  }
+
+  @Test
+  void lostRetainedVersionFailsHistoryRestoreAndPurge() {
+    for (var table : List.of("retained_version", "version")) {
+      var bucket = createSoftBucket("soft-" + table.length());
+      putAndDelete(bucket, "a");
+      var lost = putAndDelete(bucket, "b");
+      putAndDelete(bucket, "c");
+      lose("%s WHERE version_id = '%s'".formatted(table, lost));
+
+      for (var intact : List.of("a", "c")) {
+        assertThat(catalog.call(LIST_HISTORY, history(bucket, null, intact)).objects()).hasSize(1);
+      }
+      assertDamaged(LIST_HISTORY, history(bucket, null, ""));
+      assertDamaged(LIST_HISTORY, history(bucket, "b", ""));
+      var scope = new RestoreScope(null, List.of(), List.of(), null, false, false);
+      var restore = catalog.call(CREATE_RESTORE, new NewRestore(bucket, null, scope));
+      assertDamaged(RESTORE_PAGE, restore.id());
+      catalog.call(CANCEL_RESTORE, restore.id());
+      var first = catalog.call(PURGE_RETAINED, new PurgeRetained(bucket, null, null, null));
+      assertDamaged(PURGE_RETAINED, new PurgeRetained(bucket, null, null, first.throughSeq()));
+    }
+  }
+
+  @Test
+  void historyOffersNoOlderVersionInPlaceOfALostOne() {
+    var soft = createSoftBucket("older-retained");
+    putAndDelete(soft, "key");
+    lose("retained_version WHERE version_id = '%s'".formatted(putAndDelete(soft, "key")));
+    assertDamaged(LIST_HISTORY, history(soft, null, ""));
+
+    var versioned = "older-noncurrent";
+    createVersionedBucket(versioned);
+    putAndDelete(versioned, "key");
+    lose("version WHERE version_id = '%s'".formatted(putAndDelete(versioned, "key")));
+    assertDamaged(LIST_HISTORY, history(versioned, null, ""));
+  }
+
+  @Test
+  void historyOmitsNoLostKey() {
+    createVersionedBucket("headless");
+    putAndDelete("headless", "headless");
+    lose("object WHERE key = 'headless'");
+
+    assertDamaged(LIST_HISTORY, history("headless", null, ""));
+  }
+
+  @Test
+  void lostKeptVersionIsNeitherOmittedNorDiscarded() {
+    catalog.createBucket("kept");
+    var id = catalog.put(catalog.openSession(), "kept", "key").versionId();
+    catalog.sql(
+        "UPDATE version SET undoable = true, attributes = '{\"import:kept\": \"\"}' WHERE version_id = '%s'"
+            .formatted(id));
+    catalog.call(CatalogContract.DELETE_OBJECTS, delete("kept", "key", null));
+    var list = new ListKept("kept", 0, 9);
+    assertThat(catalog.call(KeptVersionContract.LIST_KEPT, list).versions()).hasSize(1);
+    lose("retained_version WHERE kept");
+
+    assertDamaged(KeptVersionContract.LIST_KEPT, list);
+    assertDamaged(KeptVersionContract.DISCARD_KEPT, new DiscardKept("kept", null, 0));
+    assertDamaged(LIST_HISTORY, history("kept", null, ""));
+  }
+
+  @Test
+  void lostCountersGiveNoDurabilityReport() {
+    for (var table : List.of("version_count", "placement_count")) {
+      try (var own = new CatalogFixture()) {
+        own.createBucket("counted");
+        own.put(own.openSession(), "counted", "key");
+        own.call(CatalogContract.GET_DURABILITY, new GetDurability());
+        own.sql("DELETE FROM " + table);
+
+        assertThat(own.expectFailure(CatalogContract.GET_DURABILITY, new GetDurability()))
+            .hasMessageStartingWith("The database is damaged");
+      }
+    }
+  }
+
+  @Test
+  void lostDeletedBucketIsNotAbsent() {
+    putAndDelete(createSoftBucket("deleted"), "key");
+    catalog.call(CatalogContract.DELETE_BUCKET, new DeleteBucket("deleted"));
+    lose("bucket WHERE deleted_name = 'deleted'");
+
+    assertDamaged(LIST_HISTORY, history("deleted", null, ""));
+    assertDamaged(CatalogContract.LIST_BUCKETS, ListBuckets.of(ListBuckets.Selection.DELETED));
   }
 
   @Test
@@ -237,6 +343,22 @@ class LostRowIT {
     catalog.call(
         CatalogContract.UPDATE_BUCKET,
         new UpdateBucket(name, null, null, null, null, null, "Enabled"));
+  }
+
+  private static String createSoftBucket(String name) {
+    catalog.createBucket(name);
+    catalog.call(CatalogContract.UPDATE_BUCKET, UpdateBucket.ofSoftDelete(name, 3_600, false));
+    return name;
+  }
+
+  private static String putAndDelete(String bucket, String key) {
+    var versionId = catalog.put(catalog.openSession(), bucket, key).versionId();
+    catalog.call(CatalogContract.DELETE_OBJECTS, delete(bucket, key, null));
+    return versionId;
+  }
+
+  private static ListHistory history(String bucket, @Nullable String key, String prefix) {
+    return new ListHistory(bucket, null, key, prefix, false, null, 9);
   }
 
   private static ListVersions versions(String bucket) {

@@ -44,13 +44,17 @@ import org.jspecify.annotations.Nullable;
 final class DurabilityCalculation {
   private static final int PLACEMENTS_PER_PAGE = 5_000;
 
+  /// The last column checks that the group of each bucket's oldest version is not lost.
   private static final String BUCKETS =
       """
       SELECT bucket_id, bucket_label(b), k, m, nullif(o.verified, 'infinity'),
-             EXISTS (SELECT FROM (%s) s WHERE live AND created < o.verified)
+             EXISTS (SELECT FROM (%s) s WHERE live AND created < o.verified),
+             CASE WHEN o.group_id IS NOT NULL
+                   AND (SELECT versions FROM version_count WHERE group_id = o.group_id) IS NULL
+                  THEN report_lost_row('version_count') END
         FROM bucket b LEFT JOIN LATERAL (
-          SELECT owner_id, verified, oldest_segment FROM counted_owner WHERE bucket_id = b.bucket_id
-           ORDER BY verified LIMIT 1) o ON true
+          SELECT owner_id, verified, oldest_segment, group_id FROM counted_owner
+           WHERE bucket_id = b.bucket_id ORDER BY verified LIMIT 1) o ON true
        WHERE name IS NOT NULL OR o.owner_id IS NOT NULL
       """
           .formatted(VerificationRefresh.OLDEST_SEGMENT);
@@ -66,7 +70,11 @@ final class DurabilityCalculation {
       """;
 
   private static final String PLACEMENTS =
-      "SELECT placement_id, placement FROM placement_count WHERE placement_id = ANY($1::uuid[])";
+      """
+      SELECT id, coalesce((SELECT placement FROM placement_count WHERE placement_id = id),
+                          report_lost_row('placement_count')::text)
+        FROM unnest($1::uuid[]) id
+      """;
 
   /// How many losses of each kind some data tolerates, and the unreachable origins that hold it.
   ///

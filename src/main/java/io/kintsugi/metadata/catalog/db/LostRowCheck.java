@@ -92,6 +92,9 @@ public final class LostRowCheck {
   ///
   /// @param listed the names in the response
   public Future<?> requireAllBuckets(ListBuckets request, List<String> listed) {
+    if (request.selection() == ListBuckets.Selection.DELETED) {
+      return db.query("SELECT require_deleted_buckets()");
+    }
     return request.selection() != ListBuckets.Selection.ALL
         ? Future.succeededFuture()
         : db.query(

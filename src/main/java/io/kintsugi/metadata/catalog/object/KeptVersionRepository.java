@@ -62,11 +62,15 @@ final class KeptVersionRepository {
                    AND ($1::text IS NULL
                         OR bucket_id = (SELECT bucket_id FROM bucket n WHERE bucket_label(n) = $1))
                  ORDER BY deleted_seq LIMIT $3) r USING (version_id)
-          WHERE v.retained ORDER BY v.deleted_seq
+          WHERE v.retained AND require_kept($1, $2, $3, $4) ORDER BY v.deleted_seq
           """;
 
   private static final String COUNT =
-      "SELECT count(*) FROM (SELECT FROM retained_version WHERE kept ORDER BY deleted_seq LIMIT %s) k"
+      """
+      SELECT n, CASE WHEN n < expected THEN report_lost_row('retained_version') END FROM
+        (SELECT count(*) FROM (SELECT FROM retained_version WHERE kept ORDER BY deleted_seq LIMIT %1$s) k) r(n),
+        (SELECT count(*) FROM (SELECT FROM expected_retained WHERE kept ORDER BY deleted_seq LIMIT %1$s) k) e(expected)
+      """
           .formatted(KeptVersionContract.MAX_COUNT);
 
   private final Database db;

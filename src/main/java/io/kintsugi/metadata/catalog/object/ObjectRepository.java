@@ -175,7 +175,7 @@ public final class ObjectRepository {
     return segments.compose(found ->
         span.isCoveredBy(found, storedBytes)
             ? Future.succeededFuture(found)
-            : Future.failedFuture(SegmentRowMapper.segmentMissing(owner)));
+            : SegmentRowMapper.segmentMissing(db, owner));
   }
 
   private Future<List<List<Segment>>> findSpans(String owner, List<Span> spans) {

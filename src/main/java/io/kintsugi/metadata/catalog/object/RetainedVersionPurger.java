@@ -77,7 +77,8 @@ public final class RetainedVersionPurger {
       """;
 
   private static final String END_REQUEST =
-      "DELETE FROM bucket_purge WHERE (bucket_id, through_seq, before) IS NOT DISTINCT FROM ($1, $2, $3)";
+      "DELETE FROM bucket_purge WHERE (bucket_id, through_seq, before) IS NOT DISTINCT FROM ($1, $2, $3)"
+          + " RETURNING require_purged(bucket_id, through_seq, before)";
 
   /// A page has at most 1,000 versions, and about 20,000 segments.
   private static final String FIND_PAGE =

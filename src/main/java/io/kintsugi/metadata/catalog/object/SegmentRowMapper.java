@@ -163,25 +163,27 @@ public final class SegmentRowMapper {
   static Future<List<Segment>> findByOwner(
       Database db, UUID owner, long first, long last, boolean large) {
     return db.query(FIND_BY_OWNER, owner, first, last, large)
-        .map(rows -> {
+        .compose(rows -> {
           var found = new ArrayList<Segment>();
           for (var row : rows) {
             var segment = fromArrays(row);
             // A reader would take the data after a lost row for the data that is missing.
             if (segment == null
                 || (!found.isEmpty() && segment.ordinal() > found.getLast().ordinal() + 1)) {
-              throw segmentMissing(owner);
+              return segmentMissing(db, owner);
             }
             found.add(segment);
           }
-          return List.copyOf(found);
+          return Future.succeededFuture(List.copyOf(found));
         });
   }
 
-  /// Does not fence the catalog, because the rows may be in a gap that a rebuild has accepted.
-  static KintsugiException segmentMissing(UUID owner) {
-    return KintsugiException.unavailable(
-        "The catalog lacks a segment of version " + SqlIds.hex(owner));
+  /// Fails with UNAVAILABLE. Also fences the catalog, unless the version was collected during the
+  /// lookup or the rows may be in a gap that a rebuild has accepted.
+  static Future<List<Segment>> segmentMissing(Database db, UUID owner) {
+    var missing = "The catalog lacks a segment of version " + SqlIds.hex(owner);
+    return db.query("SELECT require_segments($1)", owner)
+        .compose(_ -> Future.failedFuture(KintsugiException.unavailable(missing)));
   }
 
   /// Maps a row with [#JOIN_LOCATION_ARRAYS], or returns null if it has too few locations to be

@@ -71,7 +71,8 @@ public final class CatalogRebuildRepository {
                heal_request, heal_request_task, tree_object, bucket_usage, journaled_row,
                notification_cursor, notification_outbox, notification_status, quota_garbage,
                expected_key, expected_version, expected_upload, expected_part, expected_bucket,
-               expected_document, tree_file, expected_file, session_server, doubted_deletion
+               expected_document, expected_retained, tree_file, expected_file, session_server,
+               doubted_deletion
       RESTART IDENTITY CASCADE
       """;
 

@@ -41,7 +41,9 @@ final class BucketHistoryQuery {
       SELECT b.*, clock_timestamp() AS now,
              corrected_time(CASE WHEN versioning IS NULL AND (
                SELECT min(r.bucket_id) FROM retained_version r
-                WHERE r.bucket_id = b.bucket_id AND (undoable OR kept)) IS NULL
+                WHERE r.bucket_id = b.bucket_id AND (undoable OR kept)) IS NULL AND (
+               SELECT require_retained_row(version_id, e.bucket_id, key) FROM expected_retained e
+                WHERE e.bucket_id = b.bucket_id AND (undoable OR kept) LIMIT 1) IS NULL
                THEN retained_since ELSE created END) AS earliest,
              EXISTS (SELECT FROM import_bucket i JOIN import_task t ON t.id = i.import_id
                       WHERE i.name = b.name AND t.state <> 'cancelled') AS importing
@@ -54,6 +56,9 @@ final class BucketHistoryQuery {
           + " ORDER BY corrected_time(created) <= $2"
           + " AND coalesce(corrected_time(deleted_at), 'infinity') > $2 DESC,"
           + " greatest(created - $2, $2 - created), deleted_seq DESC LIMIT 1";
+
+  private static final String FIND_TREE =
+      "SELECT FROM tree WHERE name = $1 AND require_deleted_buckets()";
 
   /// Compares head and target of each row of a page. `$2` is the sequence number after which a
   /// change of the key is a client's.
@@ -87,6 +92,7 @@ final class BucketHistoryQuery {
                  (SELECT version_id FROM object WHERE bucket_id = $1 AND key = $3) AS head_id,
                  CASE WHEN row_number() OVER (ORDER BY seq DESC) > $5::int THEN seq + 1 END AS resume_below
             FROM retained_version WHERE bucket_id = $1 AND key = $3 AND seq < $4
+             AND require_retained($1, $3, $4, $5::int + 1)
            ORDER BY seq DESC LIMIT $5::int + 1
           """);
 
@@ -101,7 +107,7 @@ final class BucketHistoryQuery {
         .compose(buckets ->
             buckets.size() > 0
                 ? Future.succeededFuture(requireHistory(buckets.iterator().next(), name, at))
-                : Database.run(tx, "SELECT FROM tree WHERE name = $1", name)
+                : Database.run(tx, FIND_TREE, name)
                     .map(trees -> {
                       throw trees.size() == 0
                           ? CatalogErrors.bucketNotFound(name)

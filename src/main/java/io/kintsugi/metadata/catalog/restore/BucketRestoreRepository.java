@@ -62,7 +62,7 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
       SELECT count(*), min(id) FILTER (WHERE bucket = $1 AND NOT dry_run),
              EXISTS (SELECT FROM version v WHERE version_id = $2 AND bucket_id = $3
                         AND ARRAY[key] = $4::text[] AND NOT marker AND (deleted_seq IS NULL OR retained)),
-             site_write_fence($1)
+             site_write_fence($1), require_version($3, ($4::text[])[1], replace($2::text, '-', ''))
         FROM bucket_restore WHERE state = 'running'
       """;
 
