@@ -14,7 +14,11 @@ CREATE TABLE trusted_clock (
   -- The date has not jumped since it showed this.
   steady_since timestamptz NOT NULL,
   -- How much more downtime is believed without a confirmation.
-  allowance    interval NOT NULL DEFAULT '15 minutes'
+  allowance    interval NOT NULL DEFAULT '15 minutes',
+  -- How far a date that went back has taken the trusted time with it, if nothing was written since.
+  setback      interval NOT NULL DEFAULT '0',
+  -- The last change at the last tick.
+  seen_seq     bigint NOT NULL DEFAULT 0
 ) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_analyze_threshold = 10000);
 INSERT INTO trusted_clock (shown, trusted, steady_since)
 SELECT latest, latest, latest FROM clock_mark, change_sequence WHERE written;
@@ -45,6 +49,9 @@ $$;
 --
 -- What the date has advanced beyond that is a step. It is believed if it fits into the allowance, which
 -- refills in a week of running. A caller with a claim was running, so for it a step is no downtime.
+--
+-- A setback is made up for when the date returns. That ends once a bucket or object changes, because
+-- it is unknown which of the two dates was right for that change.
 CREATE FUNCTION tick_clock(id uuid, reached bigint) RETURNS trusted_clock LANGUAGE plpgsql AS $$
 DECLARE
   noise CONSTANT double precision := 5;
@@ -53,6 +60,8 @@ DECLARE
   elapsed bigint := 0;
   allowed double precision;
   step double precision;
+  last_seq bigint;
+  measured timestamptz;
 BEGIN
   -- A row that a damaged page has lost must not make the date trusted.
   INSERT INTO trusted_clock (shown, trusted, steady_since) SELECT trusted, trusted, trusted FROM trusted_time
@@ -70,12 +79,31 @@ BEGIN
     END IF;
     step := 0;
   END IF;
+  allowed := allowed - step;
+  -- A store that has never held an object has nothing to protect.
+  SELECT seq, CASE WHEN written THEN c.trusted + (elapsed / 1000.0 + step) * interval '1 s' ELSE moment END
+    INTO last_seq, measured FROM change_sequence;
+  IF measured > moment + noise * interval '1 s' THEN
+    c.setback := c.setback + extract(epoch FROM measured - moment) * interval '1 s';
+    measured := moment;
+  END IF;
+  IF c.setback > '0' THEN
+    -- The step from where the trusted time would be without the setback.
+    step := extract(epoch FROM moment - (measured + c.setback));
+    IF last_seq - c.seen_seq <> (SELECT count(*) FROM change WHERE seq > c.seen_seq AND seq <= last_seq
+                                    AND kind !~ '^(bucket|object|delete|upload|part|version)-') THEN
+      c.setback := '0';
+    ELSIF step >= -noise THEN
+      step := CASE WHEN step <= allowed THEN step ELSE 0 END;
+      allowed := allowed - step;
+      measured := measured + c.setback + step * interval '1 s';
+      c.setback := '0';
+    END IF;
+  END IF;
   UPDATE trusted_clock
      SET run_millis = run_millis + elapsed, shown = moment, steady_since = c.steady_since,
-         allowance = least(allowed - step, 900) * interval '1 s',
-         -- A store that has never held an object has nothing to protect.
-         trusted = least(moment, CASE WHEN (SELECT written FROM change_sequence)
-                                      THEN trusted + (elapsed / 1000.0 + step) * interval '1 s' END)
+         allowance = least(allowed, 900) * interval '1 s', trusted = least(moment, measured),
+         setback = c.setback, seen_seq = coalesce(last_seq, 0)
   RETURNING * INTO c;
   IF EXISTS (SELECT FROM bucket WHERE deleted_seq IS NOT NULL)
       OR EXISTS (SELECT FROM bucket_usage WHERE retained_versions > 0) THEN
@@ -102,7 +130,7 @@ DECLARE
     coalesce((saved ->> 'trusted')::timestamptz, (SELECT max(created) FROM segment WHERE live), now());
 BEGIN
   PERFORM tick_clock(NULL, NULL);
-  UPDATE trusted_clock SET run_id = DEFAULT, shown = known, trusted = known, steady_since = known,
+  UPDATE trusted_clock SET run_id = DEFAULT, shown = known, trusted = known, steady_since = known, setback = '0',
          allowance = coalesce((saved ->> 'allowance')::interval, '15 minutes');
   UPDATE clock_checkpoint SET trusted = known;
   PERFORM tick_clock(NULL, NULL);

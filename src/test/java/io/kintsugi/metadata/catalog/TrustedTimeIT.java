@@ -129,6 +129,43 @@ class TrustedTimeIT {
   }
 
   @Test
+  void dateThatWasBehindIsTrustedAgainOnceItIsCorrected() {
+    var node = startNode();
+    var error = DAY.multipliedBy(365);
+    moveDate(error.negated());
+    run(DAY, node);
+    run(DAY, node);
+    moveDate(error);
+    run(DAY, node);
+    assertThat(lag(catalog)).isZero();
+
+    moveDate(error.negated());
+    node = startNode();
+    moveDate(error.plusMinutes(10));
+    run(DAY, node);
+    assertThat(lag(catalog)).as("after a boot with a wrong date").isZero();
+
+    moveDate(error.negated());
+    run(DAY, node);
+    moveDate(error.plus(DAY));
+    run(DAY, node);
+    assertThat(lag(catalog)).as("after a jump beyond the old time").isEqualTo(DAY);
+  }
+
+  @Test
+  void writeUnderADateThatWasSetBackMakesItsReturnNeedAConfirmation() {
+    var node = startNode();
+    var error = DAY.multipliedBy(365);
+    moveDate(error.negated());
+    run(DAY, node);
+    catalog.put(catalog.openSession(), "written", "meanwhile");
+    moveDate(error);
+    run(DAY, node);
+
+    assertThat(lag(catalog)).isEqualTo(error);
+  }
+
+  @Test
   void nodesOfAClusterAddEachIntervalOnce() {
     var first = startNode();
     var second = startNode();

@@ -233,7 +233,7 @@ final class ClockRepository {
         .tick()
         .compose(_ ->
             db.inTransaction(tx ->
-                Database.run(tx, "UPDATE trusted_clock SET trusted = shown")
+                Database.run(tx, "UPDATE trusted_clock SET trusted = shown, setback = DEFAULT")
                     .compose(_ -> Database.run(tx, CHECKPOINT, "0"))))
         .compose(_ -> check(new CheckClock()))
         .onSuccess(clock -> LOG.warn("Date confirmed date={}", clock.date()));
