@@ -257,6 +257,19 @@ components:
             copied_bytes: {type: integer}
             updated: {type: integer, description: Versions whose tags or lock were changed}
             deleted: {type: integer}
+            deletions:
+              type: array
+              description: >-
+                What this pass and earlier ones have deleted because the source no longer had it. A
+                bucket is listed for seven days after its last deletion
+              items:
+                type: object
+                properties:
+                  bucket: {type: string}
+                  versions: {type: integer}
+                  since: {type: string, format: date-time, description: The time to restore to}
+                required: [bucket, versions, since]
+                additionalProperties: false
             held_buckets:
               type: object
               description: The number of versions that wait for a decision, by bucket

@@ -14,6 +14,7 @@ paths:
           description: Without it, the objects that are deleted now are listed
           schema: {$ref: "#/components/schemas/PastTime"}
         - {name: key, in: query, description: Lists the retained versions of this key instead, schema: {type: string}}
+        - {name: retained, in: query, description: Lists the retained versions of all keys with the prefix instead, schema: {type: boolean}}
         - {name: prefix, in: query, description: Only keys with this prefix, schema: {type: string}}
         - {name: delimiter, in: query, description: Groups keys into common prefixes, schema: {type: string, enum: ["/"]}}
         - {name: after, in: query, description: The next value of the previous page, schema: {type: string}}

@@ -125,7 +125,7 @@ class DangerousActionsIT {
       succeed("origins set disk-%d %s".formatted(i, setting));
     }
     assertRefused("origins set disk-6 " + setting, "writes-stop", "needs 3 writable origins");
-    assertRefused("origins drain disk-6", "writes-stop", "would offer 2");
+    assertRefused("origins drain disk-6", "writes-stop", "would offer 2 (at most 2 count per");
   }
 
   @Test

@@ -1,5 +1,6 @@
 package io.kintsugi.e2e;
 
+import java.util.stream.IntStream;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -285,6 +286,43 @@ class ImportIT {
         .extracting(
             object -> object.key() + "=" + new String(store.get("undone", object.key()), UTF_8))
         .containsExactly("k0=old", "k1=old", "k2=old", "k3=old", "k4=old");
+  }
+
+  @Test
+  void finishReportsItsDeletionsAndEveryDeletedVersionCanBeRestored() throws Exception {
+    var bucket = source.bucket("older").versioned();
+    bucket.add("a", "00000000-0000-0000-0000-0000000000a1", bytes("first"));
+    bucket.add("a", "00000000-0000-0000-0000-0000000000a2", bytes("second"));
+    bucket.add("b", "00000000-0000-0000-0000-0000000000b1", bytes("other"));
+    IntStream.range(0, 20).forEach(i -> bucket.add("k" + i, "null", bytes("stays")));
+    var id = begin(0, "older");
+    bucket.entries.subList(0, 3).clear();
+
+    var finish = cli("import finish " + id).out();
+
+    assertThat(finish).contains("Deleted 3 versions in older");
+    var goBack = finish.substring(finish.indexOf("buckets restore older --to ")).lines().findFirst();
+    assertThat(cli(goBack.orElseThrow()).code()).isZero();
+    assertThat(store.get("older", "a")).asString(UTF_8).isEqualTo("second");
+
+    var paged = new ArrayList<String>();
+    for (var after = ""; after != null; ) {
+      var page = node.rest().get("/api/v1/buckets/older/history?retained=true&limit=1" + after);
+      paged.add(page.at("/objects/0/key").asText() + page.at("/objects/0/size"));
+      after = page.hasNonNull("next") ? "&after=" + page.path("next").asText() : null;
+    }
+    assertThat(paged).containsExactly("a6", "a5", "b5");
+    assertThat(cli("buckets retained older --prefix b").out().lines()).hasSize(2);
+    var listed = AdminApiClient.readTree(cli("--json buckets retained older --prefix a").out());
+    assertThat(listed.path("versions")).hasSize(2);
+
+    var versionId = listed.at("/versions/1/version_id").asText();
+    var restore = cli("buckets restore older --key a --version-id " + versionId);
+
+    assertThat(restore.code()).as("%s", restore).isZero();
+    assertThat(store.get("older", "a")).asString(UTF_8).isEqualTo("first");
+    assertThat(s3().listObjectVersions(r -> r.bucket("older").prefix("a")).versions()).hasSize(2);
+    assertThat(cli("buckets restore older").code()).isEqualTo(2);
   }
 
   @Test

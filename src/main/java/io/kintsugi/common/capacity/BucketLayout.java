@@ -50,13 +50,16 @@ public record BucketLayout(ErasureLayout layout, Kind kind) {
     int usable = kind == Kind.REPLICATED ? Math.min(origins, 1 + ErasureGeometry.MAX_M) : origins;
     return usable >= needed
         ? null
-        : "layout %s needs %s, and the pool would offer %d"
+        : "layout %s needs %s, and the pool would offer %d%s"
             .formatted(
                 label(),
                 needed == 1
                     ? "a writable origin"
-                    : needed + " writable origins in separate failure domains",
-                usable);
+                    : needed + " writable origins",
+                usable,
+                kind == Kind.REPLICATED || layout.m() == 0
+                    ? ""
+                    : " (at most %d count per node, zone, disk or server)".formatted(layout.m()));
   }
 
   /// Returns the name in reports and metrics: `4+2`, `4+2/refuse` or `replicated`.

@@ -22,6 +22,9 @@ import org.jspecify.annotations.Nullable;
 /// It is certain only if the machine declares the mount. Otherwise the directory may be meant to be
 /// where it is, and deserves only a warning.
 public final class MountCheck {
+  /// The directory in which `kintsugi server` keeps its state on each volume.
+  public static final String SERVER_STORE = "kintsugi_store";
+
   private static final Duration RESOLVE_TIMEOUT = Duration.ofSeconds(2);
   private static final Path ROOT = Path.of("/");
   private static final List<Path> MOUNT_DIRECTORIES =
@@ -139,7 +142,7 @@ public final class MountCheck {
   /// A directory is suspect if it is where disks are usually mounted, or if it shares the file
   /// system of the operating system or data directory while another origin has its own.
   Map<String, String> findSuspects(Map<String, Path> roots, Path dataDir) {
-    var system = List.of(ROOT, findHolder(dataDir));
+    var system = List.of(ROOT, isOnOwnVolume(dataDir, roots.values()) ? ROOT : findHolder(dataDir));
     boolean anyOnOwnDisk =
         roots.values().stream().anyMatch(root -> !system.contains(findHolder(root)));
     var warnings = new LinkedHashMap<String, String>();
@@ -160,6 +163,18 @@ public final class MountCheck {
       }
     });
     return warnings;
+  }
+
+  /// `kintsugi server` keeps the data directory on one of its volumes. That file system is a disk
+  /// like the others, unless they are mounted below it.
+  private boolean isOnOwnVolume(Path dataDir, Collection<Path> roots) {
+    var store = dataDir.getParent();
+    var holder = findHolder(dataDir);
+    return store != null
+        && store.endsWith(SERVER_STORE)
+        && roots.stream()
+            .map(this::findHolder)
+            .noneMatch(other -> other.startsWith(holder) && !other.equals(holder));
   }
 
   /// Returns the mount point of the file system that holds the path.

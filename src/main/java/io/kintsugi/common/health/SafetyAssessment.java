@@ -1,5 +1,6 @@
 package io.kintsugi.common.health;
 
+import io.kintsugi.common.capacity.BucketLayout;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.capacity.LayoutAdvisor;
@@ -81,7 +82,7 @@ public final class SafetyAssessment {
   public void addBuckets(DurabilityReport report) {
     var used = report.buckets().stream().filter(bucket -> bucket.objects() > 0).toList();
     count("objects-unreadable", used, bucket -> bucket.countBelow(0));
-    count("objects-without-spare", used, b -> hasLostParity(b) ? b.countWithoutSpare() : 0);
+    count("objects-without-spare", used, b -> hasLostParity(b) && !isOnlyConcentrated(b) ? b.countWithoutSpare() : 0);
     count("objects-without-parity", used, b -> b.layout().m() == 0 ? b.countWithoutSpare() : 0);
     count("objects-concentrated", used, BucketDurability::concentratedObjects);
     count("objects-degraded", used, bucket -> bucket.countDegraded() - bucket.countBelow(0));
@@ -102,6 +103,12 @@ public final class SafetyAssessment {
 
   private static boolean hasLostParity(BucketDurability bucket) {
     return bucket.layout().m() > 0 && bucket.countDegraded() > 0;
+  }
+
+  /// Shards with one `domain` label count as one, so a new label takes the spare from intact data.
+  private static boolean isOnlyConcentrated(BucketDurability bucket) {
+    return bucket.unreachableOrigins().isEmpty()
+        && bucket.concentratedObjects() == bucket.countWithoutSpare();
   }
 
   private static boolean onlyUploads(BucketDurability bucket) {
@@ -165,10 +172,15 @@ public final class SafetyAssessment {
 
   /// Judges the room in the pool, for which one bucket of each layout suffices.
   public void addPool(PoolCapacity pool, List<Bucket> buckets) {
-    var ratios = pool.layouts(buckets).stream().map(room -> room.usedRatio()).toList();
-    if (ratios.contains(Double.NaN)) {
-      add("pool-unwritable", List.of("pool"), "");
-    }
+    var rooms = pool.layouts(buckets);
+    var ratios = rooms.stream().map(room -> room.usedRatio()).toList();
+    var unwritable =
+        rooms.stream().filter(room -> Double.isNaN(room.usedRatio())).map(room -> room.layout()).toList();
+    var refusing = buckets.stream().filter(bucket -> unwritable.contains(BucketLayout.of(bucket)));
+    add(
+        "pool-unwritable",
+        buckets.isEmpty() && !unwritable.isEmpty() ? List.of("new buckets") : refusing.map(Bucket::name).toList(),
+        "");
     double used = ratios.stream().filter(ratio -> !ratio.isNaN()).reduce(0.0, Math::max);
     if (used >= 0.8) {
       add(used >= 0.95 ? "pool-full" : "pool-filling", List.of("pool"), used);

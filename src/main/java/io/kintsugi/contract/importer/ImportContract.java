@@ -279,6 +279,7 @@ public final class ImportContract {
   /// @param heldBuckets the number of versions that wait for a [HoldDecision], by bucket
   /// @param survey of `bucket`, up to `afterKey`
   /// @param listingGaps null unless the source has turned out to be MinIO
+  /// @param deletions by bucket, of this pass and earlier ones, while some may still be retained
   public record PassReport(
       int number,
       ImportStep kind,
@@ -296,11 +297,18 @@ public final class ImportContract {
       @Nullable Boolean incomplete,
       @Nullable Map<String, Long> heldBuckets,
       @Nullable LossSurvey survey,
-      @Nullable ListingGaps listingGaps) {
+      @Nullable ListingGaps listingGaps,
+      @Nullable Map<String, DeletedCopies> deletions) {
     public PassReport {
       issues = List.copyOf(issues);
     }
   }
+
+  /// The versions that passes have deleted in a bucket because the source no longer had them.
+  ///
+  /// @param since the start of the first of those passes, when all of them were still here
+  /// @param last the time of the latest deletion
+  public record DeletedCopies(long versions, Instant since, Instant last) {}
 
   /// What the passes have learned about a source whose listings leave out objects.
   ///

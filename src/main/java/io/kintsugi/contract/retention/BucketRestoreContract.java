@@ -55,12 +55,15 @@ public final class BucketRestoreContract {
 
   /// Lists the retained versions of `key`, or else the objects `at` a time, or else deleted
   /// objects.
+  ///
+  /// @param retained lists the retained versions of all keys with the prefix instead
   public record ListHistory(
       String bucket,
       @Nullable Instant at,
       @Nullable String key,
       String prefix,
       boolean folders,
+      boolean retained,
       @Nullable String after,
       int max) {}
 

@@ -94,7 +94,7 @@ final class MachineLossPolicy {
       add(
           survives,
           "The node %s does not respond.".formatted(name),
-          "Start it, or check the network. If it is gone, replace it or run `kintsugi nodes remove %s --force`."
+          "Start it, or check the network. If it is gone, replace it or run `kintsugi nodes remove %s`."
               .formatted(name));
     }
     if (down.isEmpty() && survives == NO) {

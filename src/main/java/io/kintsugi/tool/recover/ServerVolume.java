@@ -1,5 +1,6 @@
 package io.kintsugi.tool.recover;
 
+import io.kintsugi.common.filesystem.MountCheck;
 import io.kintsugi.common.config.StartupException;
 import io.kintsugi.common.filesystem.OwnerOnlyFiles;
 import io.kintsugi.common.host.HostEnvironment;
@@ -25,7 +26,7 @@ import java.util.stream.Stream;
 ///
 /// @param claim the origin directory that the volume had when it was examined
 record ServerVolume(Path root, Claim claim) {
-  static final String STORE = "kintsugi_store";
+  static final String STORE = MountCheck.SERVER_STORE;
 
   static ServerVolume examine(Path root) {
     var store = root.resolve(STORE);

@@ -1,5 +1,6 @@
 package io.kintsugi.common.filesystem;
 
+import java.util.Map;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -40,6 +41,20 @@ class MountCheckTest {
   void acceptsDirectoriesThatAreMeantToBeOnTheSystemDisk() {
     assertThat(suspects(mounted(), "/srv/a", "/srv/b")).isEmpty();
     assertThat(suspects(mounted("/d/a"), "/d/a", DATA + "/origins/b")).isEmpty();
+  }
+
+  @Test
+  void serverVolumeWithTheDataDirectoryIsSuspectOnlyIfItIsNotMounted() {
+    var roots =
+        Map.of(
+            "disk-1", Path.of("/srv/d1/kintsugi_store/disk-1"),
+            "disk-2", Path.of("/srv/d2/kintsugi_store/disk-2"));
+    var data = Path.of("/srv/d1/kintsugi_store/node");
+
+    assertThat(mounted("/srv/d1", "/srv/d2").findSuspects(roots, data)).isEmpty();
+    assertThat(mounted("/srv/d2").findSuspects(roots, data)).containsOnlyKeys("disk-1");
+    assertThat(mounted("/srv", "/srv/d2").findSuspects(roots, data)).containsOnlyKeys("disk-1");
+    assertThat(mounted("/srv/d1").findSuspects(roots, data)).containsOnlyKeys("disk-2");
   }
 
   @Test

@@ -146,6 +146,8 @@ public class SafetyAssessmentTest {
             "b", layout, 9, 9, 0, counts, AT, true, List.of(), null, null, AwaitingUpload.NONE, 9));
 
     assertThat(codes()).containsExactly("objects-concentrated");
+    assertThat(assessment.toVerdict().findings().getFirst().remedy())
+        .endsWith("`kintsugi buckets set b --layout auto`.");
     assertThat(assessment.toVerdict().detail()).isEmpty();
   }
 
@@ -185,10 +187,22 @@ public class SafetyAssessmentTest {
   }
 
   @Test
+  void labelThatJoinsHealthyDisksIsNoLostShard() {
+    var counts = Map.of("0", 9L);
+    var layout = new ErasureLayout(6, 2);
+    store(
+        new BucketDurability(
+            "b", layout, 9, 9, 0, counts, AT, true, List.of(), null, null, AwaitingUpload.NONE, 9));
+
+    assertThat(codes()).containsExactly("objects-concentrated", "objects-degraded");
+  }
+
+  @Test
   void poolWithTooFewOriginsIsNotCalledFull() {
     assessment.addPool(
-        TestPools.ofSizes(100, 100), List.of(TestPools.bucket("a", "3+2", LayoutMode.FIXED, 1)));
+        TestPools.ofSizes(100, 100), List.of(TestPools.bucket("a", "3+2", LayoutMode.FIXED, 1), TestPools.bucket("b", "1+1", LayoutMode.FIXED, 1)));
     assertThat(codes()).containsExactly("pool-unwritable");
+    assertThat(assessment.toVerdict().summary()).endsWith("to accept writes to a.");
   }
 
   @Test

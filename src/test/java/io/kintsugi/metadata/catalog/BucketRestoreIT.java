@@ -307,7 +307,7 @@ class BucketRestoreIT {
           FROM bucket, generate_series(1, 30000) n WHERE name = 'versioned-deep'
         """);
 
-    var request = new ListHistory(bucket, good, null, "", false, null, 10);
+    var request = new ListHistory(bucket, good, null, "", false, false, null, 10);
     assertThat(
             catalog.rowsRead(
                 "version", () -> catalog.call(BucketRestoreContract.LIST_HISTORY, request)))
@@ -364,7 +364,7 @@ class BucketRestoreIT {
       var page =
           catalog.call(
               BucketRestoreContract.LIST_HISTORY,
-              new ListHistory(bucket, at, key, "", true, after, 1));
+              new ListHistory(bucket, at, key, "", true, false, after, 1));
       page.objects().forEach(object -> names.add(object.key()));
       names.addAll(page.folders());
       after = page.next();

@@ -200,6 +200,15 @@ class CatalogTopologyIT {
   }
 
   @Test
+  void labelThatJoinsHealthyDisksConcentratesTheirShards() {
+    putSegment();
+
+    List.of("o0", "o1", "o2").forEach(id -> catalog.domains.put(id, "shelf"));
+
+    assertThat(durability().concentratedObjects()).isOne();
+  }
+
+  @Test
   void shardsThatWereNotFlushedAreReadableButSurviveNothing() {
     putSegment();
 

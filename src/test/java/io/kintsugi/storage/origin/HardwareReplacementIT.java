@@ -222,7 +222,7 @@ class HardwareReplacementIT {
     wipe("n1/data");
     cluster.catalog.sql("UPDATE change_sequence SET written = true");
 
-    assertRefused("n1", List.of("x"), "kintsugi nodes remove n1 --force");
+    assertRefused("n1", List.of("x"), "'kintsugi nodes remove n1'");
     cluster.removeNode("n1", "n1-a", "n1-b");
 
     assertUses(cluster.start("n1", "x"), "n1-x", "x");

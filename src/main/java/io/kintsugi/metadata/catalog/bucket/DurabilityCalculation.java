@@ -79,10 +79,12 @@ final class DurabilityCalculation {
   /// How many losses of each kind some data tolerates, and the unreachable origins that hold it.
   ///
   /// @param shards the spare shards, of which those with one `domain` label count as one
+  /// @param spareShards the spare shards, whatever their labels
   /// @param deferred the shards that are yet to be uploaded
   /// @param uploadable those of them whose origin accepts shards
   private record Redundancy(
       int shards,
+      int spareShards,
       int domains,
       int nodes,
       int zones,
@@ -91,7 +93,7 @@ final class DurabilityCalculation {
       int uploadable) {}
 
   /// Stands for the data of a version without segments.
-  private static final Redundancy UNREADABLE = new Redundancy(-1, -1, -1, -1, List.of(), 0, 0);
+  private static final Redundancy UNREADABLE = new Redundancy(-1, -1, -1, -1, -1, List.of(), 0, 0);
 
   private final RuntimeEnvironment env;
   private final List<OriginState> readable;
@@ -270,6 +272,7 @@ final class DurabilityCalculation {
     int least = Math.min(0, shards);
     return new Redundancy(
         shards,
+        byLabel == null ? shards : LossTolerance.spareShards(k, copies),
         Math.max(least, countLosses(byDomain, k, flushed)),
         Math.max(least, countLosses(byNode, k, flushed)),
         Math.max(least, countLosses(byZone, k, flushed)),
@@ -337,7 +340,8 @@ final class DurabilityCalculation {
       bytes += group.getLong("size_bytes");
       objectsByRedundancy.merge(Math.max(-1, spareShards), versions, Long::sum);
       domainLosses = Math.min(domainLosses, domains);
-      concentratedObjects += hasSeveralDomains && spareShards > 0 && domains == 0 ? versions : 0;
+      boolean hasSpare = segments.stream().allMatch(segment -> segment.spareShards() > 0);
+      concentratedObjects += hasSeveralDomains && hasSpare && domains == 0 ? versions : 0;
       if (segments.stream().anyMatch(segment -> segment.deferred() > 0)) {
         boolean onlyDeferred =
             spareShards >= 0

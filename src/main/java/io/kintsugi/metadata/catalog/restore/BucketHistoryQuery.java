@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.catalog.restore;
 
+import io.vertx.sqlclient.RowSet;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNullElse;
 
@@ -96,6 +97,20 @@ final class BucketHistoryQuery {
            ORDER BY seq DESC LIMIT $5::int + 1
           """);
 
+  /// Filters by the prefix `$6` last, so that the scan ends with the page.
+  private static final String RETAINED =
+      EFFECTS.formatted(
+          """
+          SELECT key AS entry, version_id AS target_id, false AS folder,
+                 (SELECT version_id FROM object o WHERE o.bucket_id = $1 AND o.key = r.key) AS head_id,
+                 CASE WHEN row_number() OVER (ORDER BY key, seq DESC) > $5::int THEN seq + 1 END AS resume_below
+            FROM (SELECT key, seq, version_id FROM retained_version
+                   WHERE bucket_id = $1 AND key >= greatest($3::text COLLATE "C", $6::text)
+                     AND (key > $3 OR seq < $4)
+                   ORDER BY key, seq DESC LIMIT $5::int + 1) r
+           WHERE key ^@ $6
+          """);
+
   /// The rows of [#EFFECTS], and where to continue.
   record Page(List<Row> rows, @Nullable String next) {}
 
@@ -152,6 +167,10 @@ final class BucketHistoryQuery {
     boolean everything = scope.prefixes().isEmpty() && scope.keys().isEmpty();
     int id = bucket.getInteger("bucket_id");
     Database.preferIndexOrder(tx);
+    if (page.retained()) {
+      return Database.run(tx, RETAINED, id, startedSeq, key, below, page.max(), page.prefix())
+          .map(BucketHistoryQuery::toPage);
+    }
     var found =
         page.key() != null
             ? Database.run(tx, VERSIONS, id, startedSeq, page.key(), below, page.max())
@@ -168,15 +187,17 @@ final class BucketHistoryQuery {
                 below,
                 page.max(),
                 scope.versionId() == null ? null : SqlIds.uuid(scope.versionId()));
-    return found.map(result -> {
-      var rows = SqlRows.map(result, row -> row);
-      if (rows.isEmpty() || rows.getLast().getLong("resume_below") == null) {
-        return new Page(rows, null);
-      }
-      var end = rows.removeLast();
-      var nextKey = URLEncoder.encode(end.getString("entry"), UTF_8);
-      return new Page(rows, end.getLong("resume_below") + "." + nextKey);
-    });
+    return found.map(BucketHistoryQuery::toPage);
+  }
+
+  private static Page toPage(RowSet<Row> result) {
+    var rows = SqlRows.map(result, row -> row);
+    if (rows.isEmpty() || rows.getLast().getLong("resume_below") == null) {
+      return new Page(rows, null);
+    }
+    var end = rows.removeLast();
+    var nextKey = URLEncoder.encode(end.getString("entry"), UTF_8);
+    return new Page(rows, end.getLong("resume_below") + "." + nextKey);
   }
 
   static Future<HistoryPage> list(SqlConnection tx, ListHistory request) {
@@ -188,7 +209,7 @@ final class BucketHistoryQuery {
   }
 
   private static HistoryPage toListing(Page page, ListHistory request, boolean complete) {
-    boolean onlyDeleted = request.at() == null && request.key() == null;
+    boolean onlyDeleted = request.at() == null && request.key() == null && !request.retained();
     var objects = new ArrayList<PastObject>();
     var folders = new ArrayList<String>();
     for (var row : page.rows()) {

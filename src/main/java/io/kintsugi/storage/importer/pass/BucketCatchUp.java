@@ -124,7 +124,7 @@ final class BucketCatchUp implements CopyListener {
 
   @Override
   public void onRemoved(LocalVersion version) {
-    pass.tally().countDeleted();
+    pass.tally().countDeleted(name, pass.env().clock().instant());
     if (version.etag() != null && version.modified().isBefore(countsBefore)) {
       removed++;
     }

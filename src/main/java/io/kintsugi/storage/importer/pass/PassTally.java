@@ -1,5 +1,7 @@
 package io.kintsugi.storage.importer.pass;
 
+import io.kintsugi.contract.importer.ImportContract.DeletedCopies;
+import java.time.Duration;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.contract.importer.CatalogImportContract.ImportRow;
@@ -44,6 +46,9 @@ final class PassTally {
   /// About what could be transferred in the time that the requests for one version take.
   private static final int BYTES_PER_VERSION = 256 << 10;
 
+  /// How long the catalog retains a deleted copy at least.
+  private static final Duration UNDO_PERIOD = Duration.ofDays(7);
+
   private final String importId;
   private final PassCounts startCounts;
   private final long startNanos;
@@ -52,6 +57,7 @@ final class PassTally {
   private final Set<ImportIssue> logged;
 
   private final Map<String, Long> heldBuckets = new TreeMap<>();
+  private final Map<String, DeletedCopies> deletions = new TreeMap<>();
   private final Set<String> hiddenNames;
   private boolean hidesKeys;
   private boolean lacksHistories;
@@ -102,7 +108,8 @@ final class PassTally {
                 null,
                 saved == null || saved.listingGaps() == null
                     ? null
-                    : new ListingGaps(saved.listingGaps().lastWrite(), false));
+                    : new ListingGaps(saved.listingGaps().lastWrite(), false),
+ saved == null ? null : saved.deletions());
     checkpoint = start;
     hiddenNames = Set.copyOf(row.lastSearch().names());
     var gaps = start.listingGaps();
@@ -113,6 +120,8 @@ final class PassTally {
     }
     incomplete = Boolean.TRUE.equals(start.incomplete());
     heldBuckets.putAll(requireNonNullElse(start.heldBuckets(), Map.of()));
+    deletions.putAll(requireNonNullElse(start.deletions(), Map.of()));
+    deletions.values().removeIf(each -> each.last().plus(UNDO_PERIOD).isBefore(now));
     survey = requireNonNullElse(start.survey(), LossSurvey.EMPTY);
     checkpointSurvey = survey;
     logged = saved == null ? Set.of() : Set.copyOf(saved.issues());
@@ -273,8 +282,14 @@ final class PassTally {
     updated++;
   }
 
-  void countDeleted() {
+  void countDeleted(String bucket, Instant now) {
     deleted++;
+    if (checkpoint.kind() == ImportStep.COPY) {
+      deletions.merge(
+          bucket,
+          new DeletedCopies(1, checkpoint.started(), now),
+          (old, _) -> new DeletedCopies(old.versions() + 1, old.since(), now));
+    }
   }
 
   void report(
@@ -405,6 +420,7 @@ final class PassTally {
         incomplete,
         new TreeMap<>(heldBuckets),
         afterKey == null ? null : checkpointSurvey,
-        listingGaps());
+        listingGaps(),
+ new TreeMap<>(deletions));
   }
 }

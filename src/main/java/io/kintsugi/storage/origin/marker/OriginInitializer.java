@@ -381,7 +381,7 @@ public final class OriginInitializer {
 
   private String withAlternatives(String hint) {
     return ("%1$s For a new disk elsewhere, run 'kintsugi origins set %2$s path=PATH' first. If its"
-            + " data is lost, you can also run 'kintsugi origins remove %2$s --force'.")
+            + " data is lost, you can also run 'kintsugi origins remove %2$s'.")
         .formatted(hint, liveConfig.id());
   }
 

@@ -99,7 +99,7 @@ final class DrainBlockReason {
     }
     if (!sentences.isEmpty()) {
       sentences.addFirst(
-          "Writable failure domains left: " + domains + " (see 'kintsugi origins').");
+          "Origins left that can each take a shard: " + domains + " (see 'kintsugi origins').");
       sentences.add("Alternatively, add origins with " + ADD_ORIGIN + ".");
     }
     return sentences;

@@ -82,7 +82,7 @@ public final class HostRequestRouter {
     var state = entry.effectiveState();
     String hint;
     if (!entry.isOwnerPresent()) {
-      hint = "Start its node. If it is gone for good, run 'kintsugi origins remove %s --force'.";
+      hint = "Start its node. If it is gone for good, run 'kintsugi origins remove %s'.";
     } else if (state.flags().contains(OriginState.DISABLED)) {
       hint = "Run 'kintsugi origins set %s enabled=true' first.";
     } else {

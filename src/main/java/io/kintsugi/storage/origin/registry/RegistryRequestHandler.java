@@ -121,7 +121,7 @@ public final class RegistryRequestHandler {
     var failure = KintsugiException.from(cause);
     return failure.is(FailureCode.UNAVAILABLE) && !failure.is(FailureReason.ORIGIN)
         ? KintsugiException.unavailable(
-                "Node %s cannot handle the request: %s. Check that the node is running. If it is gone for good, run 'kintsugi nodes remove %s --force'."
+                "Node %s cannot handle the request: %s. Check that the node is running. If it is gone for good, run 'kintsugi nodes remove %s'."
                     .formatted(node, failure.text(), node),
                 FailureReason.ORIGIN)
             .withCause(cause)

@@ -65,7 +65,7 @@ final class UnconfiguredOriginCheck {
                     + ". Check the --config option. To migrate, keep these origins configured and"
                     + " drain them."
                     + (clustered
-                        ? " If they are lost, run 'kintsugi nodes remove %s --force' first."
+                        ? " If they are lost, run 'kintsugi nodes remove %s' first."
                             .formatted(env.node())
                         : ""),
                 FailureReason.ORIGIN);

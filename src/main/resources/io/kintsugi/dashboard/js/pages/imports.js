@@ -181,6 +181,11 @@ function ImportReport({ job }) {
       <${HeldDeletions} key=${bucket} bucket=${bucket} versions=${versions} onDecision=${decide}>
         They stay until you delete them here, or the source writes their keys again.
       <//>`)}
+    ${(job.pass?.deletions ?? []).map(({ bucket, versions, since }) => html`
+      <div class="alert alert-info deleted-copies" key=${bucket}>
+        ${`Deleted ${format.plural(versions, 'version')} in ${bucket} that the source no longer has. Each is retained for at least seven days. To go back, once the import has ended: `}
+        <code class="text-break">kintsugi buckets restore ${bucket} --to ${since}</code>
+      </div>`)}
     <${Card} id="import">
       <${Facts} items=${[
         ['State', html`<${State} job=${job} /><${Detail}>${next.length > 0 && `Then ${next.join(', ')}`}<//>`],

@@ -1,5 +1,12 @@
 package io.kintsugi.storage.origin.registry;
 
+import io.kintsugi.contract.model.task.RunState;
+import io.kintsugi.contract.origin.CatalogRegistryContract.FindDrainObstacles;
+import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.origin.CatalogOutageContract.CandidateOrigin;
+import io.kintsugi.gateway.rest.RestBusStubs;
+import io.kintsugi.contract.origin.CatalogRegistryContract.DrainObstacles;
+import io.kintsugi.contract.origin.CatalogRegistryContract.DrainObstacle;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.model.heal.OutageState;
@@ -13,7 +20,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/// Tests the explanation of a drain whose origin cannot be read.
+/// Tests the explanation of a drain whose origin cannot be read, or whose shards fit nowhere.
 class DrainBlockReasonTest {
   private static final OriginDefinition DISK =
       OriginDefinition.of("a", OriginKind.LOCAL, Map.of("path", "/mnt/a"));
@@ -31,6 +38,25 @@ class DrainBlockReasonTest {
     assertThat(describe(entry, OutageState.DOWN)).isNull();
     entry.onDeployFailed("no credentials");
     assertThat(describe(entry, OutageState.DOWN)).contains("mark-lost a");
+  }
+
+  @Test
+  void directoriesOfOneDiskAreNotCalledFailureDomains() {
+    var candidates =
+        List.of(
+            new CandidateOrigin("a1", "a1", true, null, "a", "a"),
+            new CandidateOrigin("a2", "a2", true, null, "a", "a"),
+            new CandidateOrigin("b2", "b2", true, null, "b", "b"));
+    var sources = List.of("b1");
+    var obstacle = new DrainObstacle(DrainObstacle.Kind.LAYOUT, "files", new ErasureLayout(2, 2), sources);
+
+    var reasons =
+        DrainBlockReason.describe(
+            new FindDrainObstacles(sources, candidates, 1, false, null),
+            new DrainObstacles(List.of(obstacle), 0, null),
+            RestBusStubs.policies(RunState.STOPPED));
+
+    assertThat(reasons.get("b1")).startsWith("Origins left that can each take a shard: 3");
   }
 
   private static @Nullable String describe(OriginRegistryEntry entry, OutageState state) {

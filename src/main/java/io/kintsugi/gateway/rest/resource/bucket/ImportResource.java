@@ -1,5 +1,7 @@
 package io.kintsugi.gateway.rest.resource.bucket;
 
+import io.kintsugi.contract.importer.ImportContract.DeletedCopies;
+import java.time.temporal.ChronoUnit;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.units.DurationFormat;
@@ -254,11 +256,21 @@ public record ImportResource(RuntimeEnvironment env) {
             .put("updated", counts.updated())
             .put("deleted", counts.deleted())
             .put("held_buckets", requireNonNullElse(pass.heldBuckets(), Map.of()))
+            .put("deletions", toJson(requireNonNullElse(pass.deletions(), Map.of())))
             .put("errors", counts.errors())
             .put("notes", counts.notes());
     return withIssues
         ? json.put("issues", pass.issues().stream().map(ImportResource::toJson).toList())
         : json;
+  }
+
+  /// The time keeps its fraction, so that it can be passed to a restore.
+  private static List<JsonObject> toJson(Map<String, DeletedCopies> deletions) {
+    return deletions.entrySet().stream()
+        .map(entry ->
+            JsonObject.of("bucket", entry.getKey(), "versions", entry.getValue().versions())
+                .put("since", entry.getValue().since().truncatedTo(ChronoUnit.MICROS)))
+        .toList();
   }
 
   private static JsonObject toJson(SpaceEstimate space) {

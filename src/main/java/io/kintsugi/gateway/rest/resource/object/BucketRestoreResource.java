@@ -50,6 +50,7 @@ public record BucketRestoreResource(RuntimeEnvironment env) {
                 query.text("key"),
                 query.textOrEmpty("prefix"),
                 query.has("delimiter"),
+ query.isSet("retained"),
                 query.text("after"),
                 query.requiredInt("limit")));
     return env.bus()
@@ -134,7 +135,7 @@ public record BucketRestoreResource(RuntimeEnvironment env) {
     var warnings = new ArrayList<String>();
     if (!restore.complete() && scope.to() != null) {
       warnings.add(
-          "The history is not known to be complete: soft delete does not cover this time, so versions that were deleted for good are missing.");
+          "The history is not known to be complete: soft delete does not cover this time, so versions that clients or expiry rules deleted for good are missing.");
     }
     if (restore.hasExpiry()) {
       warnings.add(

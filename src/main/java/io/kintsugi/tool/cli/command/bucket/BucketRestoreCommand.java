@@ -1,5 +1,6 @@
 package io.kintsugi.tool.cli.command.bucket;
 
+import picocli.CommandLine.ArgGroup;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
@@ -22,12 +23,22 @@ final class BucketRestoreCommand extends Subcommand implements Callable<Integer>
   @Parameters(paramLabel = "BUCKET")
   private String bucket = "";
 
-  @Option(
-      names = "--to",
-      required = true,
-      paramLabel = "TIME",
-      description = "A time such as 2030-01-15T09:59:00Z, or an age such as 2h.")
-  private String to = "";
+  static final class Source {
+    @Option(
+        names = "--to",
+        paramLabel = "TIME",
+        description = "A time such as 2030-01-15T09:59:00Z, or an age such as 2h.")
+    @Nullable String to;
+
+    @Option(
+        names = "--version-id",
+        paramLabel = "ID",
+        description = "A version of the --key, from 'buckets retained'.")
+    @Nullable String versionId;
+  }
+
+  @ArgGroup(multiplicity = "1")
+  private Source source = new Source();
 
   @Option(names = "--prefix", paramLabel = "PREFIX", description = "Only these keys; repeatable.")
   private List<String> prefixes = new ArrayList<>();
@@ -46,7 +57,10 @@ final class BucketRestoreCommand extends Subcommand implements Callable<Integer>
 
   @Override
   public Integer call() {
-    var body = AdminApiClient.object().put("to", to).put("as", newName);
+    var body = AdminApiClient.object().put("to", source.to).put("as", newName);
+    if (source.versionId != null) {
+      body.put("version_id", source.versionId);
+    }
     body.put("dry_run", dryRun).put("remove_newer", removeNewer);
     prefixes.forEach(body.putArray("prefixes")::add);
     keys.forEach(body.putArray("keys")::add);
@@ -64,8 +78,9 @@ final class BucketRestoreCommand extends Subcommand implements Callable<Integer>
     var name = started.path("bucket").asText();
     var id = started.path("id").asText();
     var out = progressOut();
-    out.printf("Task restore/%s: %s as of %s.%n", id, name, started.path("to").asText());
-    if (started.path("history_complete").asBoolean()) {
+    var state = source.to == null ? "from version " + source.versionId : "as of " + started.path("to").asText();
+    out.printf("Task restore/%s: %s %s.%n", id, name, state);
+    if (source.to != null && started.path("history_complete").asBoolean()) {
       out.println("The history reaches that far.");
     }
     out.println("Settings have no history: check the policy, ACLs, quota and default retention.");

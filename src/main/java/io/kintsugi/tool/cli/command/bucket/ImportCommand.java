@@ -390,6 +390,7 @@ public final class ImportCommand extends Subcommand {
           }
           if (task.hasNonNull("pass")) {
             printPass(task.path("pass"));
+            task.at("/pass/deletions").forEach(this::printDeletions);
             printSpace(task.at("/pass/space"));
           }
           if (task.hasNonNull("progress")) {
@@ -431,6 +432,17 @@ public final class ImportCommand extends Subcommand {
     if (errors + notes > pass.path("issues").size()) {
       println("The node's log lists the others as \"Import issue\".");
     }
+  }
+
+  private void printDeletions(JsonNode deletions) {
+    out()
+        .printf(
+            "Deleted %1$s in %2$s that the source no longer has. Each is retained for at least seven days.%n"
+                + "  To list them: kintsugi buckets retained %2$s%n"
+                + "  To go back, once the import has ended: kintsugi buckets restore %2$s --to %3$s%n",
+            UnitFormat.count(deletions.path("versions").asLong(), "version"),
+            deletions.path("bucket").asText(),
+            deletions.path("since").asText());
   }
 
   static void printIssues(PrintStream out, JsonNode issues) {
