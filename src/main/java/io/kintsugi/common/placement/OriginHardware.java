@@ -8,7 +8,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// Names the thing whose loss takes an origin with it, such as `disk sda of n1`, `server nas` or
-/// `bucket b at s3.example.com`. Origins with the same name fail together.
+/// `bucket b at AWS`. Origins with the same name fail together.
 ///
 /// All ports and protocols of a host are one server. Host names are not resolved.
 @Pure
@@ -32,8 +32,7 @@ public final class OriginHardware {
     return switch (definition.kind()) {
       case LOCAL, NFS -> null;
       case SMB, SFTP -> ofServer(settings.getOrDefault("host", ""));
-      case S3 ->
-          "bucket " + settings.get("bucket") + " at " + normalizeEndpoint(settings.get("endpoint"));
+      case S3 -> ofS3(settings.getOrDefault("endpoint", ""), settings.get("bucket"));
     };
   }
 
@@ -54,19 +53,12 @@ public final class OriginHardware {
     return name.matches("127(\\.\\d+){3}|::1") ? "localhost" : name;
   }
 
-  /// Bucket names are global at AWS. One server may offer the same buckets with and without TLS.
-  private static String normalizeEndpoint(@Nullable String endpoint) {
-    var authority =
-        endpoint == null
-            ? ""
-            : endpoint
-                .toLowerCase(Locale.ROOT)
-                .replaceFirst("^https?://", "")
-                .replaceFirst("(:80|:443)?(/.*)?$", "");
-    var host = authority.replaceFirst(":\\d+$", "");
-    var name = normalizeHost(host);
-    return name.isEmpty() || name.matches("s3[.-](.*\\.)?amazonaws\\.com")
-        ? "AWS"
-        : name + authority.substring(host.length());
+  /// AWS is no single server, and its bucket names are global.
+  private static String ofS3(String endpoint, @Nullable String bucket) {
+    var host =
+        normalizeHost(endpoint.replaceFirst("(?i)^https?://", "").replaceFirst("(:\\d+)?(/.*)?$", ""));
+    return host.isEmpty() || host.matches("s3[.-](.*\\.)?amazonaws\\.com")
+        ? "bucket " + bucket + " at AWS"
+        : ofServer(host);
   }
 }

@@ -18,8 +18,9 @@ class OriginHardwareTest {
     "SFTP, host=127.0.0.1, server localhost",
     "S3, bucket=b prefix=p, bucket b at AWS",
     "S3, bucket=b endpoint=https://s3.eu-west-1.amazonaws.com/, bucket b at AWS",
-    "S3, bucket=b endpoint=https://Store:443/, bucket b at store",
-    "S3, bucket=b endpoint=http://store:8080, bucket b at store:8080",
+    "S3, bucket=b endpoint=https://Store:443/, server store",
+    "S3, bucket=b endpoint=http://store:8080, server store",
+    "S3, bucket=other endpoint=http://[::1]:9000, server localhost",
     "LOCAL, path=/a,"
   })
   void namesTheServerOrBucket(OriginKind kind, String pairs, @Nullable String expected) {
