@@ -1,6 +1,5 @@
 package io.kintsugi.e2e;
 
-import java.util.stream.IntStream;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -26,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -301,7 +301,8 @@ class ImportIT {
     var finish = cli("import finish " + id).out();
 
     assertThat(finish).contains("Deleted 3 versions in older");
-    var goBack = finish.substring(finish.indexOf("buckets restore older --to ")).lines().findFirst();
+    var goBack =
+        finish.substring(finish.indexOf("buckets restore older --to ")).lines().findFirst();
     assertThat(cli(goBack.orElseThrow()).code()).isZero();
     assertThat(store.get("older", "a")).asString(UTF_8).isEqualTo("second");
 

@@ -53,9 +53,7 @@ public record BucketLayout(ErasureLayout layout, Kind kind) {
         : "layout %s needs %s, and the pool would offer %d%s"
             .formatted(
                 label(),
-                needed == 1
-                    ? "a writable origin"
-                    : needed + " writable origins",
+                needed == 1 ? "a writable origin" : needed + " writable origins",
                 usable,
                 kind == Kind.REPLICATED || layout.m() == 0
                     ? ""

@@ -1,8 +1,8 @@
 package io.kintsugi.common.health;
 
-import io.kintsugi.common.capacity.BucketLayout;
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.common.capacity.BucketLayout;
 import io.kintsugi.common.capacity.LayoutAdvisor;
 import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.common.health.HealthSurvey.HealthSnapshot;
@@ -82,7 +82,10 @@ public final class SafetyAssessment {
   public void addBuckets(DurabilityReport report) {
     var used = report.buckets().stream().filter(bucket -> bucket.objects() > 0).toList();
     count("objects-unreadable", used, bucket -> bucket.countBelow(0));
-    count("objects-without-spare", used, b -> hasLostParity(b) && !isOnlyConcentrated(b) ? b.countWithoutSpare() : 0);
+    count(
+        "objects-without-spare",
+        used,
+        b -> hasLostParity(b) && !isOnlyConcentrated(b) ? b.countWithoutSpare() : 0);
     count("objects-without-parity", used, b -> b.layout().m() == 0 ? b.countWithoutSpare() : 0);
     count("objects-concentrated", used, BucketDurability::concentratedObjects);
     count("objects-degraded", used, bucket -> bucket.countDegraded() - bucket.countBelow(0));
@@ -175,11 +178,16 @@ public final class SafetyAssessment {
     var rooms = pool.layouts(buckets);
     var ratios = rooms.stream().map(room -> room.usedRatio()).toList();
     var unwritable =
-        rooms.stream().filter(room -> Double.isNaN(room.usedRatio())).map(room -> room.layout()).toList();
+        rooms.stream()
+            .filter(room -> Double.isNaN(room.usedRatio()))
+            .map(room -> room.layout())
+            .toList();
     var refusing = buckets.stream().filter(bucket -> unwritable.contains(BucketLayout.of(bucket)));
     add(
         "pool-unwritable",
-        buckets.isEmpty() && !unwritable.isEmpty() ? List.of("new buckets") : refusing.map(Bucket::name).toList(),
+        buckets.isEmpty() && !unwritable.isEmpty()
+            ? List.of("new buckets")
+            : refusing.map(Bucket::name).toList(),
         "");
     double used = ratios.stream().filter(ratio -> !ratio.isNaN()).reduce(0.0, Math::max);
     if (used >= 0.8) {

@@ -29,7 +29,12 @@ public record SafetyFinding(
     var parts = ResourceBundle.getBundle("safety-findings").getString(code).split(" \\| ", -1);
     var names = subjects.stream().limit(MAX_NAMED).collect(Collectors.joining(", "));
     int more = subjects.size() - MAX_NAMED;
-    Object[] values = {more > 0 ? names + " and " + more + " more" : names, subjects.size(), value, subjects.isEmpty() ? "" : subjects.getFirst()};
+    Object[] values = {
+      more > 0 ? names + " and " + more + " more" : names,
+      subjects.size(),
+      value,
+      subjects.isEmpty() ? "" : subjects.getFirst()
+    };
     return new SafetyFinding(
         code,
         LabeledEnum.parse(Level.class, parts[0]),

@@ -56,7 +56,8 @@ public final class OriginHardware {
   /// AWS is no single server, and its bucket names are global.
   private static String ofS3(String endpoint, @Nullable String bucket) {
     var host =
-        normalizeHost(endpoint.replaceFirst("(?i)^https?://", "").replaceFirst("(:\\d+)?(/.*)?$", ""));
+        normalizeHost(
+            endpoint.replaceFirst("(?i)^https?://", "").replaceFirst("(:\\d+)?(/.*)?$", ""));
     return host.isEmpty() || host.matches("s3[.-](.*\\.)?amazonaws\\.com")
         ? "bucket " + bucket + " at AWS"
         : ofServer(host);

@@ -1,7 +1,7 @@
 package io.kintsugi.tool.recover;
 
-import io.kintsugi.common.filesystem.MountCheck;
 import io.kintsugi.common.config.StartupException;
+import io.kintsugi.common.filesystem.MountCheck;
 import io.kintsugi.common.filesystem.OwnerOnlyFiles;
 import io.kintsugi.common.host.HostEnvironment;
 import io.kintsugi.core.format.OriginMarker;

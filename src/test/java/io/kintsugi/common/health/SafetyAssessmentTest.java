@@ -200,7 +200,10 @@ public class SafetyAssessmentTest {
   @Test
   void poolWithTooFewOriginsIsNotCalledFull() {
     assessment.addPool(
-        TestPools.ofSizes(100, 100), List.of(TestPools.bucket("a", "3+2", LayoutMode.FIXED, 1), TestPools.bucket("b", "1+1", LayoutMode.FIXED, 1)));
+        TestPools.ofSizes(100, 100),
+        List.of(
+            TestPools.bucket("a", "3+2", LayoutMode.FIXED, 1),
+            TestPools.bucket("b", "1+1", LayoutMode.FIXED, 1)));
     assertThat(codes()).containsExactly("pool-unwritable");
     assertThat(assessment.toVerdict().summary()).endsWith("to accept writes to a.");
   }

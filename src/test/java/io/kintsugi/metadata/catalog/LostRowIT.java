@@ -216,6 +216,7 @@ class LostRowIT {
       }
       assertDamaged(LIST_HISTORY, history(bucket, null, ""));
       assertDamaged(LIST_HISTORY, history(bucket, "b", ""));
+      assertDamaged(LIST_HISTORY, new ListHistory(bucket, null, null, "", false, true, null, 9));
       var scope = new RestoreScope(null, List.of(), List.of(), null, false, false);
       var restore = catalog.call(CREATE_RESTORE, new NewRestore(bucket, null, scope));
       assertDamaged(RESTORE_PAGE, restore.id());
@@ -358,7 +359,7 @@ class LostRowIT {
   }
 
   private static ListHistory history(String bucket, @Nullable String key, String prefix) {
-    return new ListHistory(bucket, null, key, prefix, false, null, 9);
+    return new ListHistory(bucket, null, key, prefix, false, false, null, 9);
   }
 
   private static ListVersions versions(String bucket) {

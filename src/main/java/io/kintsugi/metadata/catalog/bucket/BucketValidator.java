@@ -99,7 +99,9 @@ public final class BucketValidator {
           "layout %s survives fewer losses of %s than %s"
               .formatted(
                   layout,
-                  layout.m() >= bucket.layout().m() && topology.spansNodes() ? "nodes or zones" : "disks",
+                  layout.m() >= bucket.layout().m() && topology.spansNodes()
+                      ? "nodes or zones"
+                      : "disks",
                   bucket.layout());
     } else if (bucket.strategy() == PlacementStrategy.REPLICATED
         && update.strategy() != null

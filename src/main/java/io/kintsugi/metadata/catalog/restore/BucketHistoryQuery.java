@@ -1,6 +1,5 @@
 package io.kintsugi.metadata.catalog.restore;
 
-import io.vertx.sqlclient.RowSet;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNullElse;
 
@@ -19,6 +18,7 @@ import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
@@ -108,7 +108,12 @@ final class BucketHistoryQuery {
                    WHERE bucket_id = $1 AND key >= greatest($3::text COLLATE "C", $6::text)
                      AND (key > $3 OR seq < $4)
                    ORDER BY key, seq DESC LIMIT $5::int + 1) r
-           WHERE key ^@ $6
+           WHERE key ^@ $6 AND (
+             SELECT bool_and(require_retained_row(version_id, $1, key)) FROM (
+               SELECT key, version_id FROM expected_retained
+                WHERE bucket_id = $1 AND key >= greatest($3::text COLLATE "C", $6::text)
+                  AND (key > $3 OR seq < $4)
+                ORDER BY key, seq DESC LIMIT $5::int + 1) e) IS NOT false
           """);
 
   /// The rows of [#EFFECTS], and where to continue.

@@ -244,7 +244,8 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
     var name = restore.id().bucket();
     var scope = restore.scope();
     int max = scope.dryRun() ? DRY_RUN_PAGE_KEYS : PAGE_KEYS;
-    var next = new ListHistory(name, null, null, "", false, false, task.getString("next_page"), max);
+    var next =
+        new ListHistory(name, null, null, "", false, false, task.getString("next_page"), max);
     AdvisoryLocks.lockShared(tx, name);
     var lock = BucketHistoryQuery.BUCKETS + " AND created = $2 AND (name = $1 OR $3) FOR SHARE";
     return Database.run(tx, lock, name, task.getValue("bucket_created"), scope.dryRun())

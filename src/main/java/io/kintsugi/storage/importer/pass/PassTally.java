@@ -1,11 +1,10 @@
 package io.kintsugi.storage.importer.pass;
 
-import io.kintsugi.contract.importer.ImportContract.DeletedCopies;
-import java.time.Duration;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.contract.importer.CatalogImportContract.ImportRow;
 import io.kintsugi.contract.importer.ImportContract.BucketSpace;
+import io.kintsugi.contract.importer.ImportContract.DeletedCopies;
 import io.kintsugi.contract.importer.ImportContract.ImportIssue;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.ImportContract.ImportStep;
@@ -20,6 +19,7 @@ import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.core.UntrustedText;
 import io.kintsugi.core.format.ErasureGeometry;
 import io.kintsugi.storage.importer.source.SourceVersion;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -109,7 +109,7 @@ final class PassTally {
                 saved == null || saved.listingGaps() == null
                     ? null
                     : new ListingGaps(saved.listingGaps().lastWrite(), false),
- saved == null ? null : saved.deletions());
+                saved == null ? null : saved.deletions());
     checkpoint = start;
     hiddenNames = Set.copyOf(row.lastSearch().names());
     var gaps = start.listingGaps();
@@ -421,6 +421,6 @@ final class PassTally {
         new TreeMap<>(heldBuckets),
         afterKey == null ? null : checkpointSurvey,
         listingGaps(),
- new TreeMap<>(deletions));
+        new TreeMap<>(deletions));
   }
 }

@@ -1,11 +1,12 @@
 package io.kintsugi.metadata.catalog.bucket;
 
-import io.kintsugi.testing.TestPools;
-import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
-import io.kintsugi.common.placement.PoolTopology;
-import io.kintsugi.contract.model.bucket.LayoutMode;
-import java.util.stream.Stream;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kintsugi.common.placement.PoolTopology;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.model.bucket.LayoutMode;
+import io.kintsugi.testing.TestPools;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class LowerProtectionMessageTest {
@@ -18,7 +19,8 @@ class LowerProtectionMessageTest {
     var bucket = TestPools.bucket("files", "1+1", LayoutMode.FIXED, 1);
     var update = new UpdateBucket("files", TestPools.layout("3+1"), null, null, null, null, null);
 
-    assertThatThrownBy(() -> BucketValidator.requireProtectionKept(bucket, update, PoolTopology.of(origins)))
+    assertThatThrownBy(
+            () -> BucketValidator.requireProtectionKept(bucket, update, PoolTopology.of(origins)))
         .hasMessageContaining("3+1 survives fewer losses of disks than 1+1");
   }
 }

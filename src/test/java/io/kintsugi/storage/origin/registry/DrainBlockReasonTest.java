@@ -1,19 +1,19 @@
 package io.kintsugi.storage.origin.registry;
 
-import io.kintsugi.contract.model.task.RunState;
-import io.kintsugi.contract.origin.CatalogRegistryContract.FindDrainObstacles;
-import io.kintsugi.contract.model.shard.ErasureLayout;
-import io.kintsugi.contract.origin.CatalogOutageContract.CandidateOrigin;
-import io.kintsugi.gateway.rest.RestBusStubs;
-import io.kintsugi.contract.origin.CatalogRegistryContract.DrainObstacles;
-import io.kintsugi.contract.origin.CatalogRegistryContract.DrainObstacle;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.model.heal.OutageState;
+import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.model.task.RunState;
+import io.kintsugi.contract.origin.CatalogOutageContract.CandidateOrigin;
+import io.kintsugi.contract.origin.CatalogRegistryContract.DrainObstacle;
+import io.kintsugi.contract.origin.CatalogRegistryContract.DrainObstacles;
+import io.kintsugi.contract.origin.CatalogRegistryContract.FindDrainObstacles;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OutageContract.OriginOutage;
 import io.kintsugi.contract.origin.OutageContract.OutageReport;
+import io.kintsugi.gateway.rest.RestBusStubs;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -48,7 +48,8 @@ class DrainBlockReasonTest {
             new CandidateOrigin("a2", "a2", true, null, "a", "a"),
             new CandidateOrigin("b2", "b2", true, null, "b", "b"));
     var sources = List.of("b1");
-    var obstacle = new DrainObstacle(DrainObstacle.Kind.LAYOUT, "files", new ErasureLayout(2, 2), sources);
+    var obstacle =
+        new DrainObstacle(DrainObstacle.Kind.LAYOUT, "files", new ErasureLayout(2, 2), sources);
 
     var reasons =
         DrainBlockReason.describe(

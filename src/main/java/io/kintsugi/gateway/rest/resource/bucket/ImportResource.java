@@ -1,13 +1,12 @@
 package io.kintsugi.gateway.rest.resource.bucket;
 
-import io.kintsugi.contract.importer.ImportContract.DeletedCopies;
-import java.time.temporal.ChronoUnit;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.contract.importer.ImportContract;
 import io.kintsugi.contract.importer.ImportContract.ChangeImport;
 import io.kintsugi.contract.importer.ImportContract.ControlImport;
+import io.kintsugi.contract.importer.ImportContract.DeletedCopies;
 import io.kintsugi.contract.importer.ImportContract.GetImport;
 import io.kintsugi.contract.importer.ImportContract.HiddenSearch;
 import io.kintsugi.contract.importer.ImportContract.HoldDecision;
@@ -36,6 +35,7 @@ import io.kintsugi.gateway.rest.support.RestRoute;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

@@ -50,7 +50,7 @@ public record BucketRestoreResource(RuntimeEnvironment env) {
                 query.text("key"),
                 query.textOrEmpty("prefix"),
                 query.has("delimiter"),
- query.isSet("retained"),
+                query.isSet("retained"),
                 query.text("after"),
                 query.requiredInt("limit")));
     return env.bus()

@@ -1,6 +1,5 @@
 package io.kintsugi.tool.cli.command.bucket;
 
-import picocli.CommandLine.ArgGroup;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
@@ -9,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -78,7 +78,10 @@ final class BucketRestoreCommand extends Subcommand implements Callable<Integer>
     var name = started.path("bucket").asText();
     var id = started.path("id").asText();
     var out = progressOut();
-    var state = source.to == null ? "from version " + source.versionId : "as of " + started.path("to").asText();
+    var state =
+        source.to == null
+            ? "from version " + source.versionId
+            : "as of " + started.path("to").asText();
     out.printf("Task restore/%s: %s %s.%n", id, name, state);
     if (source.to != null && started.path("history_complete").asBoolean()) {
       out.println("The history reaches that far.");

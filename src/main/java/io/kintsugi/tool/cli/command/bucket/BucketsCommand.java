@@ -20,7 +20,12 @@ import picocli.CommandLine.Parameters;
 /// `kintsugi buckets`: lists, creates, configures and removes buckets.
 @Command(
     name = "buckets",
-    subcommands = {BucketRestoreCommand.class, RetainedVersionsCommand.class, ExplainCommand.class, NotificationsCommand.class},
+    subcommands = {
+      BucketRestoreCommand.class,
+      RetainedVersionsCommand.class,
+      ExplainCommand.class,
+      NotificationsCommand.class
+    },
     description = "Manages buckets.")
 public final class BucketsCommand extends CollectionCommand {
   public BucketsCommand() {

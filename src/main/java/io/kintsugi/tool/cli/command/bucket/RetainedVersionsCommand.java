@@ -1,10 +1,10 @@
 package io.kintsugi.tool.cli.command.bucket;
 
-import io.kintsugi.tool.cli.output.UnitFormat;
-import io.kintsugi.tool.cli.connection.QueryString;
 import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.connection.QueryString;
 import io.kintsugi.tool.cli.output.TextTable;
+import io.kintsugi.tool.cli.output.UnitFormat;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -29,7 +29,8 @@ final class RetainedVersionsCommand extends Subcommand implements Callable<Integ
     var path = "/api/v1/buckets/" + AdminApiClient.escape(bucket) + "/history";
     String after = null;
     do {
-      var query = new QueryString().add("retained", "true").add("prefix", prefix).add("after", after);
+      var query =
+          new QueryString().add("retained", "true").add("prefix", prefix).add("after", after);
       var page = api().get(path + query);
       page.path("objects").forEach(versions::add);
       after = page.path("next").textValue();
