@@ -234,7 +234,7 @@ components:
         hardware:
           type: [string, "null"]
           description: >-
-            The disk, server or bucket on which a shard origin was last seen. Origins with the same
+            The disk, server or bucket on which the origin was last seen. Origins with the same
             one are one failure domain.
         node:
           type: [string, "null"]
@@ -372,7 +372,7 @@ components:
         hardware:
           type: [string, "null"]
           description: >-
-            The disk, server or bucket on which a shard origin was last seen. Origins with the same
+            The disk, server or bucket on which the origin was last seen. Origins with the same
             one are one failure domain.
         node:
           type: [string, "null"]

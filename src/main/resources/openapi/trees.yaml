@@ -442,7 +442,9 @@ components:
           description: As of the latest finished mirror pass or else verification; null before that
           properties:
             files: {type: integer}
-            fewest_copies: {type: [integer, "null"], description: Null without files}
+            fewest_copies:
+              type: [integer, "null"]
+              description: Copies on one disk or server count as one. Null without files.
             missing:
               type: integer
               description: >-

@@ -131,11 +131,19 @@ class TreeRepairIT {
       assertRepaired(node, store, primary, film);
       assertOnlyReplicaIsUnrepairable(node, store, primary);
       assertReplicasAreMirrored(node, primary, secondary);
+      assertCopiesOnOneDiskCountAsOne(node);
       assertNewReplicaStaysPrivate(node, store, primary, secondary);
       assertPlantedFileDoesNotGetEtagOfUpload(node, store, primary, secondary);
       assertEditIsServedOnceItsTimeChanges(store, primary);
       assertUnmountedDiskIsUnknown(node, store, primary);
     }
+  }
+
+  private static void assertCopiesOnOneDiskCountAsOne(RunningNode node) throws Exception {
+    var tree = node.rest().get("/api/v1/durability/trees").at("/trees/0");
+    assertThat(tree.at("/replicas/missing").asInt(-1)).isZero();
+    assertThat(tree.at("/replicas/fewest_copies").asInt()).isOne();
+    assertThat(tree.at("/finding/code").asText()).isEqualTo("tree-single-copies");
   }
 
   private static void assertEditIsServedOnceItsTimeChanges(NodeS3Client store, Path primary)

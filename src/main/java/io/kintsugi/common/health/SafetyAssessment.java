@@ -268,7 +268,7 @@ public final class SafetyAssessment {
       add("date-unconfirmed", List.of("clock"), "");
       explained.add("DateUnconfirmed");
     }
-    addSharedHardware(lead.equals(EMPTY) ? List.of() : health.origins());
+    addSharedHardware(lead.equals(EMPTY) ? List.of() : health.shardOrigins());
   }
 
   private void addSharedHardware(List<OriginState> origins) {

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNullElse;
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.common.filesystem.PathExclusions;
+import io.kintsugi.common.placement.FailureDomains;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.tree.TreeContract.Source;
 import io.kintsugi.contract.tree.TreeContract.Tree;
@@ -17,6 +18,7 @@ import io.kintsugi.contract.tree.TreeMaintenanceContract.SourceProgress;
 import io.kintsugi.contract.tree.TreeMaintenanceContract.Verification;
 import io.kintsugi.core.Pure;
 import java.time.Instant;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -35,9 +37,13 @@ public record TreeDurability(
     @JsonIgnore @Nullable Instant verifiedAt,
     @Nullable Replicas replicas) {
   /// The copies as of the latest mirror pass or verification.
+  ///
+  /// @param fewestCopies counts the copies in one failure domain as one
+  /// @param fewestOrigins the fewest origins that have a file; 0 without files
   public record Replicas(
       long files,
       @JsonProperty("fewest_copies") @Nullable Integer fewestCopies,
+      @JsonIgnore int fewestOrigins,
       long missing,
       long conflicts) {}
 
@@ -58,14 +64,16 @@ public record TreeDurability(
         verification == null ? 0 : countUnreadable(tree, verification),
         latest != null && latest.ended() == null,
         findVerifiedAt(verification),
-        countReplicas(tree, verification, maintenance.completedMirroring(), sources.size()));
+        countReplicas(
+            tree, verification, maintenance.completedMirroring(), listDomains(sources, origins)));
   }
 
   /// Returns the tree's most serious problem, or null.
   @JsonProperty
   public @Nullable SafetyFinding finding() {
     int copies = replicas == null ? 0 : requireNonNullElse(replicas.fewestCopies(), 0);
-    var outage = copies > down.size() ? "tree-source-down" : "tree-incomplete";
+    int holders = replicas == null ? 0 : replicas.fewestOrigins();
+    var outage = holders > down.size() ? "tree-source-down" : "tree-incomplete";
     var counts = new LinkedHashMap<String, Long>();
     counts.put("tree-files-lost", unrecoverable);
     counts.put("tree-disk-missing", (long) missingMounts.size());
@@ -100,31 +108,53 @@ public record TreeDurability(
     return verification.census() == null ? null : verification.census().countedAt();
   }
 
+  /// Returns the failure domain of each source, those of the largest domain first.
+  private static List<String> listDomains(List<String> sources, List<OriginState> origins) {
+    var domains = FailureDomains.of(origins);
+    return sources.stream()
+        .sorted(
+            Comparator.comparingInt((String id) -> -domains.countInDomainOf(id, sources))
+                .thenComparing(id -> domains.nameOf(id)))
+        .map(domains::nameOf)
+        .toList();
+  }
+
+  /// It is not recorded which origins have a file, so they are taken to share as much as possible.
+  private static @Nullable Integer countIndependent(int origins, List<String> domains) {
+    return origins == 0 ? null : (int) domains.stream().limit(origins).distinct().count();
+  }
+
   /// Prefers a finished mirror pass, which makes the copies that a census found missing.
   private static @Nullable Replicas countReplicas(
-      Tree tree, @Nullable Verification verification, @Nullable MirrorProgress pass, int origins) {
+      Tree tree,
+      @Nullable Verification verification,
+      @Nullable MirrorProgress pass,
+      List<String> domains) {
     if (pass != null) {
-      Integer copies = pass.failed() == 0 ? origins : 1;
-      return new Replicas(pass.keys(), pass.keys() == 0 ? null : copies, pass.failed(), 0);
+      int origins = pass.keys() == 0 ? 0 : pass.failed() == 0 ? domains.size() : 1;
+      return new Replicas(
+          pass.keys(), countIndependent(origins, domains), origins, pass.failed(), 0);
     }
     var census = verification == null ? null : verification.census();
     // The replication factor applies only to writes; a read-only tree may be a plain union.
     int wantedCopies = tree.writes() ? tree.replicationFactor() : 1;
-    return census == null ? null : countReplicas(census, wantedCopies);
+    return census == null ? null : countReplicas(census, wantedCopies, domains);
   }
 
-  private static Replicas countReplicas(ReplicaCensus census, int wantedCopies) {
+  private static Replicas countReplicas(
+      ReplicaCensus census, int wantedCopies, List<String> domains) {
     long files = 0;
     long missing = 0;
-    Integer fewestCopies = null;
+    int fewest = 0;
     for (int copies = census.filesByCopies().size(); copies > 0; copies--) {
       long count = census.filesByCopies().get(copies - 1);
       files += count;
       missing += copies < wantedCopies ? count : 0;
       if (count > 0) {
-        fewestCopies = copies;
+        fewest = copies;
       }
     }
-    return new Replicas(files, fewestCopies, missing, census.conflicts());
+    return new Replicas(
+        files, countIndependent(fewest, domains), fewest, missing, census.conflicts());
   }
 }

@@ -129,7 +129,7 @@ public class SafetyAssessmentTest {
   void treeIsJudgedByItsWorstProblem(int down, int corrupt, int lost, int copies, String code) {
     store(bucket("a", 2));
     var all = List.of("x", "y");
-    var replicas = copies == 0 ? null : new TreeDurability.Replicas(5, copies, 0, 0);
+    var replicas = copies == 0 ? null : new TreeDurability.Replicas(5, copies, copies, 0, 0);
     assessment.addTree(
         new TreeDurability(
             "t", all, all.subList(0, down), List.of(), corrupt, lost, 0, false, AT, replicas));
@@ -215,7 +215,8 @@ public class SafetyAssessmentTest {
     var stopped = RestBusStubs.policies(RunState.STOPPED);
     assessment.addTasks(List.of(TaskSummary.of(TaskKind.DRAIN, "d", TaskState.PAUSED, null)));
     assessment.addHealth(
-        new HealthSnapshot(List.of(scanner), List.of(), List.of(), database, null, stopped, null));
+        new HealthSnapshot(
+            List.of(scanner), List.of(), List.of(), List.of(), database, null, stopped, null));
     assessment.addPool(
         TestPools.of(TestPools.disk("a", 100, 99), TestPools.disk("b", 100, 99)), List.of());
     assertThat(codes())

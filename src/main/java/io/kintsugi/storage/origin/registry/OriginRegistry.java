@@ -132,7 +132,7 @@ public final class OriginRegistry {
     return hardware;
   }
 
-  /// Gives each shard origin the disk, server or bucket that it is on.
+  /// Gives each origin the disk, server or bucket that it is on.
   void refreshHardware() {
     if (simulatesHardware) {
       return;
@@ -142,7 +142,7 @@ public final class OriginRegistry {
       var definition = entry.effectiveDefinition();
       var remote = OriginHardware.ofRemote(definition);
       if (definition.holdsFiles()) {
-        entry.setHardware(null);
+        entry.setHardware(remote == null ? entry.reportedHardware() : remote);
       } else if (remote == null && entry.isHostedHere()) {
         mounted.add(entry);
       } else {

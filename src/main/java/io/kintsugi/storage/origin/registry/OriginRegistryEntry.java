@@ -178,6 +178,15 @@ final class OriginRegistryEntry {
     hardware = value;
   }
 
+  @Nullable String reportedHardware() {
+    var reported = reportedState();
+    return reported == null ? null : reported.hardware();
+  }
+
+  private @Nullable OriginState reportedState() {
+    return hostedHere ? hostState() : peerReport == null ? null : peerReport.state();
+  }
+
   /// Returns what the host on this node reports, without the operator's settings.
   OriginState probedState() {
     var probed = hostState();
@@ -263,7 +272,7 @@ final class OriginRegistryEntry {
   /// Returns the host's state with the capacity limit, write setting and drain applied.
   OriginState effectiveState() {
     var definition = effectiveDefinition();
-    var reported = hostedHere ? hostState() : peerReport == null ? null : peerReport.state();
+    var reported = reportedState();
     if (reported == null) {
       return undeployedState(definition).withHost(owner, zone).withHardware(hardware);
     }

@@ -3,6 +3,7 @@ package io.kintsugi.storage.origin.runtime;
 import static io.kintsugi.contract.tree.CatalogTreeContract.GET_FILE_ROOT;
 import static io.kintsugi.contract.tree.CatalogTreeContract.SAVE_FILE_ROOT;
 
+import io.kintsugi.common.placement.OriginHardware;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.CheckLeaseEpoch;
 import io.kintsugi.contract.origin.MarkerState;
@@ -55,6 +56,10 @@ public final class FileOrigin extends AbstractOrigin {
   private boolean rootOutdated;
   private FileOriginProbeResult lastProbe = new FileOriginProbeResult.Failed(NOT_PROBED);
   private boolean written;
+
+  /// The disk or server on which the root was last seen. Written by the thread of a probe.
+  private volatile @Nullable String hardware;
+
   private final SyncedDirectoryCache directories;
   private final DirectoryPager pager;
   private final OverwriteLog overwrites;
@@ -212,9 +217,19 @@ public final class FileOrigin extends AbstractOrigin {
     if (!inService
         && (kind() == OriginKind.LOCAL || kind() == OriginKind.NFS)
         && FileOriginProbeResult.classify(result, expectedRoot) == MarkerState.OURS) {
+      hardware = findHardware();
       overwrites.recover();
     }
     return result;
+  }
+
+  private @Nullable String findHardware() throws DriverException {
+    var device = driver.device();
+    if (device == null) {
+      return null;
+    }
+    var server = device.startsWith("0:") ? driver.mountServer() : null;
+    return server == null ? OriginHardware.ofDisk(device, env.node()) : server;
   }
 
   private Future<FileOriginProbeResult> probe() {
@@ -273,7 +288,9 @@ public final class FileOrigin extends AbstractOrigin {
   @Override
   public OriginState state() {
     var extraFlags = liveConfig.writeEnabled() ? List.<String>of() : List.of(OriginState.READ_ONLY);
-    return healthTracker.state(rootState, null, false, extraFlags, null, /* encrypted= */ false);
+    return healthTracker
+        .state(rootState, null, false, extraFlags, null, /* encrypted= */ false)
+        .withHardware(hardware);
   }
 
   private void requireRegisteredRoot(String action) {
