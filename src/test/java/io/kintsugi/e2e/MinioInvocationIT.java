@@ -239,7 +239,7 @@ class MinioInvocationIT {
         browser.driver().get(node.httpUrl());
         browser.type("[name=user]", ROOT);
         browser.type("[name=password]", secretOf(ROOT) + "\n");
-        browser.awaitText("body", "disk-3");
+        browser.awaitText("body", "single point of failure");
       }
       RunningMinio.administer(work, node.s3Url(), "mc anonymous set private s/site");
       assertThat(node.outputLines())
