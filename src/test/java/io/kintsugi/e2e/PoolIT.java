@@ -161,7 +161,7 @@ class PoolIT {
       assertThat(store.get("everywhere", "k" + size))
           .isEqualTo(NodeS3Client.randomBytes(size, size));
     }
-    rest.patch("/api/v1/pool", "{\"replication_factor\":3}");
+    rest.patch("/api/v1/pool?accept_risk=writes-stop", "{\"replication_factor\":3}");
     outages.bringOnline("disk-2");
     for (int size : new int[] {SMALL, LARGE}) {
       assertThat(expectPutRejected("everywhere", size)).contains("3 durable replicas are required");
@@ -304,7 +304,7 @@ class PoolIT {
   @Order(9)
   @DisplayName("C6, C3: a drain drops surplus replicas but never goes below replication_factor")
   void drainRespectsReplicationFactor() throws Exception {
-    rest.patch("/api/v1/pool", "{\"replication_factor\":6}");
+    rest.patch("/api/v1/pool?accept_risk=writes-stop", "{\"replication_factor\":6}");
     rest.post("/api/v1/origins/disk-6/drain?accept_risk=writes-stop", "{\"action\":\"start\"}");
     await("only replicated segments remain")
         .atMost(TIMEOUT)
