@@ -137,12 +137,11 @@ final class KeptVersionRepository {
   Future<KeptPage> list(ListKept request) {
     CatalogErrors.requirePageSize(request.max(), 1, MAX_LISTED);
     var page = db.query(FIND_KEPT, request.bucket(), request.after(), (long) request.max(), null);
-    var total = db.query(COUNT);
-    return Future.all(page, total)
-        .map(_ ->
+    return page.compose(_ -> db.query(COUNT))
+        .map(total ->
             new KeptPage(
                 SqlRows.map(page.result(), this::toVersion),
-                SqlRows.longs(total.result()).getFirst(),
+                SqlRows.longs(total).getFirst(),
                 nextAfter(page.result(), request.max())));
   }
 
