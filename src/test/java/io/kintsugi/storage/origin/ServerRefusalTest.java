@@ -46,6 +46,8 @@ class ServerRefusalTest {
             new OriginCredentials(key),
             null));
     fixture.write("cloud", SHARDS, 0);
+    // Waits for the inspection of the bucket, which starts in the background.
+    fixture.request(OriginContract.CHECK_ORIGIN, new CheckOrigin("cloud", true));
     return fixture;
   }
 
@@ -70,6 +72,27 @@ class ServerRefusalTest {
       assertThat(state.health()).isEqualTo(HealthStatus.DEGRADED);
       assertThat(state.reason()).contains("reads continue", message);
       assertThat(fixture.read("cloud", SHARDS, 0, 0, 3)).hasSize(3);
+    }
+  }
+
+  @Test
+  void keyThatIsRefusedDuringAnInspectionIsNoRetentionConflict(Vertx vertx) throws Exception {
+    try (var server = new FakeS3(vertx)) {
+      var fixture = addCloud(vertx, server);
+      server.interceptor =
+          request -> {
+            boolean refused = request.params().contains("lifecycle");
+            if (refused) {
+              FakeS3.error(request, 403, "ExpiredToken");
+            }
+            return refused;
+          };
+      server.requests.clear();
+
+      var state = fixture.request(OriginContract.CHECK_ORIGIN, new CheckOrigin("cloud", true));
+
+      assertThat(server.requests).anyMatch(request -> request.contains("lifecycle"));
+      assertThat(state.flags()).isEmpty();
     }
   }
 

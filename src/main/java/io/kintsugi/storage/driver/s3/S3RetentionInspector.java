@@ -4,6 +4,7 @@ import io.kintsugi.common.s3client.S3ClientRequest;
 import io.kintsugi.common.s3client.S3ResponseParser;
 import io.kintsugi.contract.origin.OriginFinding;
 import io.kintsugi.contract.risk.Risk;
+import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.ShardOriginFiles;
 import java.io.IOException;
@@ -46,6 +47,11 @@ final class S3RetentionInspector {
     var response = bucket.sendListRequest("", S3ClientRequest.get("").withQuery(resource, ""));
     int status = response.status();
     if (S3VersionCleaner.isRefusal(response)) {
+      var failure = bucket.mapErrorResponse("", response);
+      // A refused login says nothing about the bucket or the key's permissions.
+      if (failure.error() instanceof DriverError.CredentialRefused) {
+        throw failure;
+      }
       return new Setting(status, List.of());
     }
     if (response.isNotFound() || bucket.requireSuccess("", response).body().length() == 0) {
