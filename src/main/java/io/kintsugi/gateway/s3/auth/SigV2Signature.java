@@ -67,7 +67,7 @@ record SigV2Signature(
     requireUnambiguous(head, rawPath);
     var resource = hostBucket == null ? rawPath : "/" + hostBucket + rawPath;
     return authorization == null
-        ? fromQuery(head, resource)
+        ? fromQuery(head, resource, hostBucket)
         : fromHeader(head, resource, authorization.substring(SCHEME.length()));
   }
 
@@ -112,7 +112,7 @@ record SigV2Signature(
         signedAt);
   }
 
-  private static SigV2Signature fromQuery(S3RequestHead head, String resource) {
+  private static SigV2Signature fromQuery(S3RequestHead head, String resource, @Nullable String hostBucket) {
     var accessKey = head.param("AWSAccessKeyId");
     var signature = head.param("Signature");
     var expires = head.param("Expires");
@@ -122,13 +122,15 @@ record SigV2Signature(
               + " parameters.");
     }
     // Base64 has no spaces, so these are plus signs that the client did not encode.
+    var signedHead = withQueryHeaders(head);
+    var expiry = parseExpires(expires);
     return new SigV2Signature(
-        withQueryHeaders(head),
+        SigV2UrlScope.confine(signedHead, hostBucket),
         resource,
         accessKey,
         signature.replace(' ', '+'),
         true,
-        parseExpires(expires));
+        expiry);
   }
 
   private static Instant parseExpires(String text) {
@@ -143,12 +145,18 @@ record SigV2Signature(
     var merged = new HashMap<>(head.headers());
     for (var param : head.params()) {
       var name = param.name().toLowerCase(Locale.ROOT);
-      if (name.startsWith("x-amz-") || name.equals("content-type") || name.equals("content-md5")) {
+      if (isSignedHeader(name)) {
         HttpHeaderFormat.validateHeader(name, param.value());
         merged.putIfAbsent(name, param.value());
       }
     }
+    // The signature does not cover white space around these values.
+    merged.replaceAll((name, value) -> name.startsWith("x-amz-") ? value.strip() : value);
     return new S3RequestHead(head.method(), head.path(), head.params(), merged);
+  }
+
+  static boolean isSignedHeader(String name) {
+    return name.startsWith("x-amz-") || name.equals("content-type") || name.equals("content-md5");
   }
 
   /// Throws [S3GatewayException] unless the signature is valid at the given time.
@@ -175,9 +183,12 @@ record SigV2Signature(
   /// Returns the strings that clients sign for this request.
   ///
   /// They differ in whether the resource of a bucket ends with a slash, and in the sub-resources
-  /// that they include. A presigned URL must include all of them. Otherwise the holder of an upload
-  /// URL could append `?retention` to it.
+  /// that they include. A presigned URL must sign exactly what it requests. Otherwise the holder of
+  /// an upload URL could append `?retention` to it.
   private List<String> stringsToSign() {
+    if (presigned) {
+      return List.of(canonicalHeaders() + resource + canonicalQuery(_ -> true));
+    }
     var resources = new ArrayList<>(List.of(resource));
     int slash = resource.indexOf('/', 1);
     if (slash < 0 && resource.length() > 1) {
@@ -189,10 +200,7 @@ record SigV2Signature(
     var candidates = new ArrayList<String>();
     for (var path : resources) {
       candidates.add(headers + path + canonicalQuery(_ -> true));
-      if (!presigned) {
-        candidates.add(
-            headers + path + canonicalQuery(name -> !NEWER_SUB_RESOURCES.contains(name)));
-      }
+      candidates.add(headers + path + canonicalQuery(name -> !NEWER_SUB_RESOURCES.contains(name)));
     }
     return candidates;
   }
@@ -224,7 +232,7 @@ record SigV2Signature(
     return query.isEmpty() ? "" : "?" + query;
   }
 
-  private static boolean isSignedParam(String name) {
+  static boolean isSignedParam(String name) {
     return S3OperationParser.isSubResource(name)
         || name.equals("versionId")
         || name.startsWith("response-");

@@ -28,7 +28,7 @@ public final class ObjectHeaders {
 
   private static final String DEFAULT_STORAGE_CLASS = "STANDARD";
   private static final String DEFAULT_TYPE = "binary/octet-stream";
-  static final List<String> STORED_HEADERS =
+  public static final List<String> STORED_HEADERS =
       List.of(
           "cache-control",
           "content-disposition",

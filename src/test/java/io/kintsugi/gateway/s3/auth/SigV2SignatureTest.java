@@ -131,6 +131,61 @@ class SigV2SignatureTest {
         S3ErrorCode.INVALID_ARGUMENT, () -> authenticate("GET", url + forged, Map.of(), NOW));
   }
 
+  @ParameterizedTest
+  @CsvSource({
+    "h, /, /, &prefix=b",
+    "h, /b-1, /b-1, ''",
+    "h, /b-1/, /b-1/, &prefix=bob",
+    "h, /b-1, /b-1?versions, &versions&prefix=bob",
+    "h, /b-1, /b-1, &events=s3:ObjectCreated:*",
+    "h, /b-1%2F, /b-1%2F, ''",
+    "b-1.s3.amazonaws.com, /, /b-1/, &prefix=bob",
+    "b-1.s3.amazonaws.com, /, /b-1/?uploads, &uploads",
+    "h, /b-1/k, /b-1/k?uploadId=u, &uploadId=u&part-number-marker=5",
+    "h, /b-1/k, /b-1/k?uploadId=u, &uploadId=u&max-parts=5"
+  })
+  void presignedUrlCannotListWhatItDoesNotSign(
+      String host, String path, String resource, String query) {
+    var url = presign(path, "GET\n\n\n" + EXPIRES + "\n" + resource) + query;
+    assertRejected(
+        S3ErrorCode.ACCESS_DENIED, () -> authenticate("GET", url, Map.of("host", host), NOW));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "'', content-disposition, attachment; filename=a.exe",
+    "'', content-encoding, gzip",
+    "'', content-language, de",
+    "'', cache-control, public",
+    "'', expires, 0",
+    "&site=other, accept, x"
+  })
+  void presignedUploadCannotStoreWhatItDoesNotSign(String query, String header, String value) {
+    var url = presign("/k", "PUT\n\n\n" + EXPIRES + "\n/johnsmith/k") + query;
+    assertRejected(
+        S3ErrorCode.ACCESS_DENIED, () -> authenticate("PUT", url, Map.of(header, value), NOW));
+  }
+
+  @Test
+  void presignedUrlToleratesWhatBypassesCaches() {
+    var get = presign("/k", "GET\n\n\n" + EXPIRES + "\n/johnsmith/k") + "&t=17";
+    assertThat(authenticate("GET", get, Map.of("range", "bytes=0-1"), NOW)).isNotNull();
+    var put = presign("/k", "PUT\n\n\n" + EXPIRES + "\n/johnsmith/k");
+    assertThat(authenticate("PUT", put, Map.of("cache-control", "no-cache"), NOW).head().headers())
+        .doesNotContainKey("cache-control");
+  }
+
+  @Test
+  void paddingCannotChangeWhatWasSigned() {
+    var url = presign("/k", "PUT\n\n\n" + EXPIRES + "\nx-amz-copy-source:/b/a\n/johnsmith/k");
+    assertThat(authenticate("PUT", url + "&x-amz-copy-source=/b/a%20", Map.of(), NOW).head().headers())
+        .containsEntry("x-amz-copy-source", "/b/a");
+    var slash = presign("/b-1%2Fk/", "GET\n\n\n" + EXPIRES + "\n/b-1%2Fk");
+    assertRejected(
+        S3ErrorCode.SIGNATURE_DOES_NOT_MATCH,
+        () -> authenticate("GET", slash, Map.of("host", "h"), NOW));
+  }
+
   @Test
   void signedValueMayContainAnAmpersand() {
     var url =
