@@ -1,5 +1,6 @@
 package io.kintsugi.common.sql;
 
+import java.net.InetAddress;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.vertx.pgclient.PgConnectOptions;
@@ -40,6 +41,16 @@ public record PgConnectionConfig(
       }
     }
 
+    /// Does not resolve names, because one that leads to this machine now may not do so later.
+    boolean isLoopback() {
+      try {
+        return host.equalsIgnoreCase("localhost")
+            || InetAddress.ofLiteral(host).isLoopbackAddress();
+      } catch (IllegalArgumentException _) {
+        return false;
+      }
+    }
+
     @Override
     public String toString() {
       return (host.indexOf(':') >= 0 ? "[" + host + "]" : host) + ":" + port;
@@ -72,6 +83,8 @@ public record PgConnectionConfig(
 
   /// Parses a `postgres://` or `postgresql://` URI. Fails with INVALID_ADDRESS; the message never
   /// includes the URI, because it contains the password.
+  ///
+  /// Without TLS parameters, all hosts need TLS unless all of them are on loopback.
   public static PgConnectionConfig parse(String uri) {
     var remainder = stripScheme(uri);
     if (remainder.indexOf('#') >= 0) {
@@ -98,13 +111,14 @@ public record PgConnectionConfig(
         Arrays.stream(authority.substring(at + 1).split(",", -1))
             .map(PgConnectionConfig::parseHostAndPort)
             .toList();
+    boolean local = hosts.stream().allMatch(HostAndPort::isLoopback);
     return new PgConnectionConfig(
         hosts.getFirst().host(),
         hosts.getFirst().port(),
         database.isEmpty() ? user : database,
         user,
         password,
-        PgTls.parse(parseQuery(query)),
+        PgTls.parse(parseQuery(query), local ? PgTls.Mode.DISABLE : PgTls.Mode.REQUIRE),
         hosts.subList(1, hosts.size()));
   }
 
@@ -115,7 +129,7 @@ public record PgConnectionConfig(
   /// Returns whether a connection leaves this machine without proof of the server's identity.
   public boolean isOpenToInterception() {
     return tls.mode() != PgTls.Mode.VERIFY_FULL
-        && !hosts().allMatch(server -> server.host().matches("localhost|127(\\.\\d+){3}|::1"));
+        && !hosts().allMatch(HostAndPort::isLoopback);
   }
 
   private Stream<HostAndPort> hosts() {

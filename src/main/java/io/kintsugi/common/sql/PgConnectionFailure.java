@@ -86,8 +86,7 @@ public record PgConnectionFailure(String problem, String remedy, boolean mayPass
                   .formatted(PgPoolFactory.CONNECTIONS_PER_NODE));
       case "57P01", "57P02", "57P03" -> passing(message, "Wait until the server has started.");
       // The driver's own refusal: the server offers no TLS, or wants a password.
-      case "08004" ->
-          permanent(message, "Compare sslmode and the password in the URI with the server's.");
+      case "08004" -> permanent(message, adviseOnDriverRefusal(address));
       case "08001" -> passing(message, CHECK_ADDRESS);
       default -> new PgConnectionFailure(message, CHECK_ADDRESS, rootCause instanceof IOException);
     };
@@ -115,6 +114,14 @@ public record PgConnectionFailure(String problem, String remedy, boolean mayPass
             .formatted(address.host(), causes(failure).toList().getLast().getMessage()),
         "Use a host name or address that the certificate lists, or issue it with this one as a"
             + " subject alternative name.");
+  }
+
+  private static String adviseOnDriverRefusal(PgConnectionConfig address) {
+    return address.tls().mode() == PgTls.Mode.DISABLE
+        ? "Check the password in the URI."
+        : "If the server offers no TLS, set ssl = on in its postgresql.conf. To send the whole"
+            + " catalog over the network unencrypted instead, put sslmode=disable in the URI."
+            + " Otherwise, check the password in the URI.";
   }
 
   /// The server has one SQLSTATE for these refusals, but also names the routine that raised them.

@@ -14,7 +14,8 @@ public final class PgSslSocketFactory extends WrappedFactory {
 
   /// @param properties `sslfactoryarg` holds the TLS parameters of the URI
   public PgSslSocketFactory(Properties properties) throws GeneralSecurityException, IOException {
-    tls = PgTls.parse(PgConnectionConfig.parseQuery(properties.getProperty("sslfactoryarg", "")));
+    var parameters = PgConnectionConfig.parseQuery(properties.getProperty("sslfactoryarg", ""));
+    tls = PgTls.parse(parameters, PgTls.Mode.VERIFY_FULL);
     factory = tls.toSslContext().getSocketFactory();
   }
 

@@ -70,9 +70,11 @@ public record PgTls(
   }
 
   /// Without `sslmode`, any of the other parameters selects `verify-full`.
-  static PgTls parse(Map<String, String> parameters) {
+  ///
+  /// @param fallback the mode if there are no parameters
+  static PgTls parse(Map<String, String> parameters, Mode fallback) {
     var defaultMode =
-        PARAMETERS.stream().anyMatch(parameters::containsKey) ? Mode.VERIFY_FULL : Mode.DISABLE;
+        PARAMETERS.stream().anyMatch(parameters::containsKey) ? Mode.VERIFY_FULL : fallback;
     var label = parameters.getOrDefault("sslmode", defaultMode.label());
     var mode =
         Arrays.stream(Mode.values())

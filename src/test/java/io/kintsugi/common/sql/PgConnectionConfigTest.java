@@ -1,5 +1,6 @@
 package io.kintsugi.common.sql;
 
+import java.sql.SQLException;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -29,19 +30,19 @@ class PgConnectionConfigTest {
 
   @Test
   void parsesFullUri() {
-    assertThat(PgConnectionConfig.parse("postgres://ann:secret@db.example:6432/store"))
+    assertThat(PgConnectionConfig.parse("postgres://ann:secret@db.example:6432/store?sslmode=disable"))
         .isEqualTo(new PgConnectionConfig("db.example", 6432, "store", "ann", "secret"));
   }
 
   @Test
   void appliesLibpqDefaults() {
-    assertThat(PgConnectionConfig.parse("postgresql://ann@db"))
-        .isEqualTo(new PgConnectionConfig("db", 5432, "ann", "ann", ""));
+    assertThat(PgConnectionConfig.parse("postgresql://ann@localhost"))
+        .isEqualTo(new PgConnectionConfig("localhost", 5432, "ann", "ann", ""));
   }
 
   @Test
   void decodesPercentEscapesButNotPlus() {
-    var address = PgConnectionConfig.parse("postgres://a%40b:p%2Fq%3A+%25@my_db/sto%20re");
+    var address = PgConnectionConfig.parse("postgres://a%40b:p%2Fq%3A+%25@my_db/sto%20re?sslmode=disable");
     assertThat(address).isEqualTo(new PgConnectionConfig("my_db", 5432, "sto re", "a@b", "p/q:+%"));
     assertThat(address.jdbcUrl())
         .startsWith("jdbc:postgresql://my_db:5432/sto%20re?sslmode=disable&");
@@ -52,6 +53,34 @@ class PgConnectionConfigTest {
     var address = PgConnectionConfig.parse("postgres://ann:secret@[::1]:6432/store");
     assertThat(address.host()).isEqualTo("::1");
     assertThat(address.jdbcUrl()).startsWith("jdbc:postgresql://[::1]:6432/store");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      value = {
+        "localhost/k | DISABLE",
+        "127.0.0.1:5433,[::1],[0:0:0:0:0:0:0:1],LOCALHOST/k | DISABLE",
+        "db/k?sslmode=disable | DISABLE",
+        "db/k | REQUIRE",
+        "192.0.2.1/k | REQUIRE",
+        "localhost,db/k | REQUIRE",
+        "127.0.0.1.example.com/k | REQUIRE",
+        "127.0.0.999/k | REQUIRE"
+      })
+  void needsTlsBeyondLoopback(String uri, PgTls.Mode mode) {
+    var address = PgConnectionConfig.parse("postgres://u:p@" + uri);
+    assertThat(address.servers()).allMatch(server -> server.tls().mode() == mode);
+    assertThat(address.jdbcUrl()).contains("?sslmode=" + mode.label());
+    assertThat(address.connectOptions().getSslMode().name()).isEqualTo(mode.name());
+    assertThat(PgConnectionConfig.parse(address.revealUri())).isEqualTo(address);
+  }
+
+  @Test
+  void serverWithoutTlsIsExplained() {
+    var refusal = new SQLException("The server does not support SSL.", "08004");
+    var failure = PgConnectionFailure.of(PgConnectionConfig.parse("postgres://u:p@db"), refusal);
+    assertThat(failure.remedy()).contains("ssl = on", "sslmode=disable");
   }
 
   @Test
