@@ -1,14 +1,18 @@
 package io.kintsugi.e2e;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.e2e.FixtureStore.Contents;
 import io.kintsugi.e2e.FixtureStore.StoredVersion;
 import io.kintsugi.tool.extract.ExtractRun;
+import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -20,6 +24,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
+import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
 /// Reads the stores that releases have written. If this fails, the stored format has changed: make
@@ -89,6 +94,7 @@ class FixtureStoreIT {
         var id = entry.deleted() == null ? entry.version() : "null";
         var version = new StoredVersion(entry.bucket(), entry.key(), id, (int) entry.size());
         assertContent(version, Files.readAllBytes(run.file(entry)));
+        assertThat(entry.etag()).isNotEmpty();
         assertThat(entry.uncertain()).as("%s is missing from the journal", version).isFalse();
         found.add(version);
       }
@@ -107,17 +113,25 @@ class FixtureStoreIT {
     }
     var config = Files.writeString(temp.resolve("kintsugi.toml"), toml).toString();
     var data = temp.resolve("data");
+    var digests = new DigestSearch();
+    contents.versions().stream()
+        .filter(version -> version.key().contains("sse-"))
+        .forEach(version -> digests.add(version.key(), version.content()));
+    assertThat(digests.findIn(store.origins())).isNotEmpty();
     var recovery =
         RunningNode.recover(data, List.of("--key-file=" + store.clusterKey(), "--config", config));
     assertThat(recovery.exitCode()).as("%s", recovery.lines()).isZero();
 
-    try (var node = RunningNode.start(data, "--config", config);
+    try (var node = RunningNode.start(data, "--config", config, "--verticles", hurriedVerticles());
         var client = new NodeS3Client(node.s3Url())) {
       for (var version : contents.versions()) {
         assertContent(version, read(client, version));
       }
       assertThat(FixtureStore.takeInventory(node)).containsAllEntriesOf(contents.inventory());
       assertPolicyDecides(node, contents);
+      if (archive.endsWith("1.0.0-rc.3.zip")) {
+        assertDigestsDisappear(store, node, client, digests);
+      }
       for (var retained : contents.retainedOrNone()) {
         var version = retained.version();
         FixtureStore.cli(
@@ -127,6 +141,51 @@ class FixtureStoreIT {
       assertThat(node.rest().deepScanIssues()).isEmpty();
       FixtureStore.cli(node, "backup restore " + store.backup());
     }
+  }
+
+  private String hurriedVerticles() throws IOException {
+    var config = new JsonObject(RunningNode.verticlesWithoutAnalytics());
+    Map.of(
+            "catalog", JsonObject.of("graceMillis", 1_000),
+            "gc", JsonObject.of("periodMillis", 500),
+            "journal", JsonObject.of("snapshotBytes", 16 << 20, "maintenanceMillis", 1_000))
+        .forEach((name, tuning) ->
+            config.getJsonObject("verticles").getJsonObject(name).put("config", tuning));
+    return Files.writeString(temp.resolve("verticles.json"), config.encode()).toString();
+  }
+
+  /// The release wrote the digests of encrypted objects in the clear. What replaces its files must
+  /// still restore the same ETags and checksums.
+  private static void assertDigestsDisappear(
+      FixtureStore store, RunningNode node, NodeS3Client client, DigestSearch digests)
+      throws Exception {
+    await()
+        .atMost(Duration.ofMinutes(2))
+        .pollInterval(Duration.ofSeconds(1))
+        .ignoreExceptions()
+        .untilAsserted(() -> assertThat(digests.findIn(store.origins())).isEmpty());
+
+    var pin = "482193".getBytes(UTF_8);
+    var s3 = client.client();
+    s3.putObject(
+        b -> b.bucket("spread").key("pin").serverSideEncryption("AES256"),
+        RequestBody.fromBytes(pin));
+    s3.putObjectTagging(b -> b.bucket("spread").key("pin").tagging(t -> t.tagSet(List.of())));
+    var uploadId =
+        s3.createMultipartUpload(b -> b.bucket("spread").key("open").serverSideEncryption("AES256"))
+            .uploadId();
+    s3.uploadPart(
+        b -> b.bucket("spread").key("open").uploadId(uploadId).partNumber(1),
+        RequestBody.fromBytes(pin));
+    digests.add("pin", pin);
+    var before = FixtureStore.takeInventory(node);
+    before.keySet().removeIf(name -> !name.startsWith("spread"));
+
+    FixtureStore.cli(node, "rebuild-catalog --from-empty");
+    assertThat(FixtureStore.takeInventory(node)).containsAllEntriesOf(before);
+    await()
+        .ignoreExceptions()
+        .untilAsserted(() -> assertThat(digests.findIn(store.origins())).isEmpty());
   }
 
   private static void assertPolicyDecides(RunningNode node, Contents contents) {

@@ -3,6 +3,7 @@ package io.kintsugi.common.encryption;
 import io.kintsugi.contract.model.object.EncryptionMode;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.core.Pure;
+import io.kintsugi.core.format.ManifestCipher;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.SortedMap;
@@ -14,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 @Pure
 public final class EncryptionMetadata {
   /// The wrapped data key; see [DataKey].
-  public static final String KEY_HEADER = "x-kintsugi-data-key";
+  public static final String KEY_HEADER = ManifestCipher.DATA_KEY_HEADER;
 
   /// The part numbers and sizes of a completed upload; see [CipherLayout].
   private static final String PARTS_HEADER = "x-kintsugi-cipher-parts";

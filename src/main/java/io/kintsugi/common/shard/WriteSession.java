@@ -21,7 +21,7 @@ public final class WriteSession {
   private final long leaseMillis;
   private final IntSupplier generation;
   private final TreeSet<Long> reservedCounters = new TreeSet<>();
-  private long nextCounter = 1;
+  private long nextCounter;
   private long leaseExpiryNanos;
   private boolean invalid;
 
@@ -92,7 +92,8 @@ public final class WriteSession {
   }
 
   private void skipToGeneration() {
-    nextCounter = Math.max(nextCounter, WriteId.firstCounter(generation.getAsInt()));
+    long base = WriteId.firstCounter(generation.getAsInt()) | WriteId.FORMAT_5_BIT;
+    nextCounter = Math.max(nextCounter, base + 1);
   }
 
   /// Returns the lowest counter for which a commit may still be requested.

@@ -1,10 +1,10 @@
 package io.kintsugi.common.sql;
 
-import java.net.InetAddress;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.vertx.pgclient.PgConnectOptions;
 import io.vertx.pgclient.SslMode;
+import java.net.InetAddress;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
 import java.sql.Connection;
@@ -128,8 +128,7 @@ public record PgConnectionConfig(
 
   /// Returns whether a connection leaves this machine without proof of the server's identity.
   public boolean isOpenToInterception() {
-    return tls.mode() != PgTls.Mode.VERIFY_FULL
-        && !hosts().allMatch(HostAndPort::isLoopback);
+    return tls.mode() != PgTls.Mode.VERIFY_FULL && !hosts().allMatch(HostAndPort::isLoopback);
   }
 
   private Stream<HostAndPort> hosts() {

@@ -191,10 +191,20 @@ public final class CatalogGcContract {
   /// Finds the packs that are worth compacting among up to 64 packs of an origin.
   ///
   /// @param livePercent a pack is sparse if its live data is below this percentage of its size
+  /// @param withExposed whether to find the [exposed][SparsePack#exposed] packs as well
   public record FindSparsePacks(
-      String originId, String incarnation, List<SealedPack> packs, int livePercent) {
+      String originId,
+      String incarnation,
+      List<SealedPack> packs,
+      int livePercent,
+      boolean withExposed) {
     public FindSparsePacks {
       packs = List.copyOf(packs);
+    }
+
+    public FindSparsePacks(
+        String originId, String incarnation, List<SealedPack> packs, int livePercent) {
+      this(originId, incarnation, packs, livePercent, false);
     }
   }
 
@@ -204,8 +214,15 @@ public final class CatalogGcContract {
     }
   }
 
-  /// A pack that is mostly or entirely garbage.
-  public record SparsePack(String name, long sizeBytes, long liveBytes, long liveRecords) {}
+  /// A pack that is worth compacting.
+  ///
+  /// @param exposed whether its garbage may show digests of encrypted objects, from before format 5
+  public record SparsePack(
+      String name, long sizeBytes, long liveBytes, long liveRecords, boolean exposed) {
+    public SparsePack(String name, long sizeBytes, long liveBytes, long liveRecords) {
+      this(name, sizeBytes, liveBytes, liveRecords, false);
+    }
+  }
 
   /// Updates shard locations from an old pack to verified copies on the same origin. Only locations
   /// of live segments that still refer to the old pack change. Idempotent. Fails with CONFLICT

@@ -198,7 +198,14 @@ public final class CatalogJournalContract {
     }
   }
 
-  public record SnapshotRow(String table, String rowJson) {}
+  /// A row of a table, as JSON.
+  ///
+  /// @param maybeEncrypted whether it may belong to an encrypted object although it does not say so
+  public record SnapshotRow(String table, String rowJson, boolean maybeEncrypted) {
+    public SnapshotRow(String table, String rowJson) {
+      this(table, rowJson, false);
+    }
+  }
 
   /// Names the last change to delete.
   ///

@@ -35,6 +35,11 @@ public record JournalFileName(long instanceId, long number, boolean snapshot) {
     return WriteId.generationOf(number);
   }
 
+  /// Returns whether the file can show the digests of encrypted objects.
+  public boolean isBeforeFormat5() {
+    return (number & WriteId.FORMAT_5_BIT) == 0;
+  }
+
   public String fileName() {
     var hex = HexFormat.of();
     return hex.toHexDigits(instanceId)

@@ -128,10 +128,11 @@ public record PartialManifest(
     return new StripeLayout(geometry, segment.sizeBytes());
   }
 
-  /// Returns the footer length, which does not depend on the digest values.
+  /// Returns the length of a new footer, which does not depend on the digest values.
   public int footerBytes() {
     int bytes =
-        SegmentManifest.write(this, null, null, placeholderDigests()).length
+        SegmentManifest.write(ManifestCipher.placeholder(this), null, null, placeholderDigests())
+                .length
             + ShardFooter.TRAILER_BYTES;
     FormatStrings.require(
         bytes <= ShardFooter.MAX_BYTES, "Key and metadata do not fit in a shard footer");

@@ -31,7 +31,17 @@ public final class SecretCipher {
   private SecretCipher() {}
 
   public static String wrap(KeyRing keys, String purpose, byte[] plaintext) {
-    return encrypt(keys.current(), sha256(purpose), plaintext);
+    return wrap(keys.current(), purpose, plaintext);
+  }
+
+  static String wrap(ClusterKey key, String purpose, byte[] plaintext) {
+    return encrypt(key, sha256(purpose), plaintext);
+  }
+
+  /// Returns the length of the text that a plaintext of this size is wrapped into.
+  static int textChars(int plaintextBytes) {
+    int payloadBytes = HEADER_BYTES + plaintextBytes + TAG_BITS / Byte.SIZE;
+    return PREFIX.length() + ID_CHARS + 1 + Math.ceilDiv(payloadBytes, 3) * 4;
   }
 
   /// Decrypts a secret.

@@ -27,8 +27,8 @@ public record SegmentManifest(
 
   static final int SIZE_DIGITS = 19;
   private static final int ID_CHARS = 36;
-  private static final int MD5_CHARS = 32;
-  private static final int ETAG_CHARS = MD5_CHARS + "-10000".length();
+  static final int MD5_CHARS = 32;
+  static final int ETAG_CHARS = MD5_CHARS + "-10000".length();
   private static final int PART_DIGITS = 5;
   private static final int ORDINAL_DIGITS = 10;
   private static final Pattern ETAG = Pattern.compile("[0-9a-f]{32}(-[1-9][0-9]{0,4})?");

@@ -38,7 +38,7 @@ public final class ShardFooter {
 
   /// Encodes a footer of exactly [PartialManifest#footerBytes] bytes.
   public static byte[] encode(SegmentManifest manifest, ClusterKey key) {
-    var json = manifest.toCanonicalJson();
+    var json = ManifestCipher.encrypt(manifest, key).toCanonicalJson();
     FormatStrings.require(
         json.length + TRAILER_BYTES <= MAX_BYTES, "Manifest does not fit in a shard footer");
     var bytes = new byte[json.length + TRAILER_BYTES];
@@ -65,7 +65,8 @@ public final class ShardFooter {
     return decodeFooter(source, offset, length, keys);
   }
 
-  /// Like [#decode], but verifies only the checksum. For reading disks whose key is lost.
+  /// Like [#decode], but verifies only the checksum. For reading disks whose key is lost. The
+  /// manifest of an encrypted object then lacks what [ManifestCipher] hides.
   public static Decoded decodeUnauthenticated(byte[] footer) {
     return decodeFooter(footer, 0, footer.length, null);
   }
@@ -78,7 +79,7 @@ public final class ShardFooter {
     }
     int jsonBytes = length - TRAILER_BYTES;
     int blocks = ByteBuffer.wrap(source, offset + jsonBytes, TRAILER_BYTES).slice().getInt(4);
-    return decodeManifest(source, offset, jsonBytes, blocks);
+    return decodeManifest(source, offset, jsonBytes, blocks, keys);
   }
 
   private static @Nullable Decoded verifyTrailer(
@@ -113,9 +114,10 @@ public final class ShardFooter {
     return jsonBytes > 0 && jsonBytes <= MAX_BYTES - TRAILER_BYTES ? jsonBytes + TRAILER_BYTES : -1;
   }
 
-  private static Decoded decodeManifest(byte[] source, int offset, int jsonBytes, int blocks) {
+  private static Decoded decodeManifest(
+      byte[] source, int offset, int jsonBytes, int blocks, @Nullable KeyRing keys) {
     try {
-      var manifest = SegmentManifest.read(source, offset, jsonBytes);
+      var manifest = ManifestCipher.decrypt(SegmentManifest.read(source, offset, jsonBytes), keys);
       return manifest.draft().layout().stripes() == blocks
           ? new Decoded.Ok(manifest)
           : new Decoded.Malformed("block count mismatch");

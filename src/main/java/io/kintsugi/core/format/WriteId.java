@@ -15,6 +15,11 @@ public record WriteId(long session, long counter) implements Comparable<WriteId>
   /// or journal file.
   private static final int GENERATION_SHIFT = 44;
 
+  /// Set in every counter, and in the number of every journal file, since store format 5. What
+  /// lacks it can show the digests of encrypted objects, and is rewritten. The catalog's function
+  /// `before_format_5` tests the same bit.
+  public static final long FORMAT_5_BIT = 1L << (GENERATION_SHIFT - 1);
+
   /// Returns the lowest counter of a key generation.
   public static long firstCounter(int generation) {
     return (long) generation << GENERATION_SHIFT;
@@ -27,6 +32,15 @@ public record WriteId(long session, long counter) implements Comparable<WriteId>
   /// Returns the key generation that protects the segment.
   public int generation() {
     return generationOf(counter);
+  }
+
+  public boolean isBeforeFormat5() {
+    return (counter & FORMAT_5_BIT) == 0;
+  }
+
+  /// Returns a number that rises with each write of a session, to spread them over the origins.
+  public long placementSeed() {
+    return counter & ~FORMAT_5_BIT;
   }
 
   public static WriteId parse(String text) {

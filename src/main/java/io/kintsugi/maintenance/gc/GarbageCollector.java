@@ -333,6 +333,7 @@ final class GarbageCollector {
                   env,
                   incarnation,
                   origin.remote(),
+                  origin.encrypted(),
                   env.epoch(),
                   this::shouldContinue,
                   this::isUnderPressure,

@@ -12,6 +12,7 @@ import java.util.function.BooleanSupplier;
 ///
 /// @param incarnation the origin's incarnation when the pass started
 /// @param remote whether the origin is slow or metered
+/// @param encrypted whether the origin is encrypted as a whole
 /// @param epoch the epoch of the GC lease
 /// @param shouldContinue once false, further requests fail with CANCELLED
 /// @param underPressure whether the pool is out of space, which can change during the pass
@@ -19,6 +20,7 @@ record GcTaskContext(
     LeaseTerm env,
     String incarnation,
     boolean remote,
+    boolean encrypted,
     long epoch,
     BooleanSupplier shouldContinue,
     BooleanSupplier underPressure,

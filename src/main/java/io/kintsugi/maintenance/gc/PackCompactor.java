@@ -136,7 +136,8 @@ final class PackCompactor {
             .toList();
     var sparse = new ArrayList<SparsePack>();
     for (var batch : SequentialFutures.partition(examined, PACKS_PER_REQUEST)) {
-      var request = new FindSparsePacks(originId, incarnation, batch, livePercent);
+      var request =
+          new FindSparsePacks(originId, incarnation, batch, livePercent, !context.encrypted());
       sparse.addAll(context.call(CatalogGcContract.FIND_SPARSE_PACKS, request).packs());
     }
     var selected =
@@ -157,6 +158,7 @@ final class PackCompactor {
 
   private static boolean isWorthCompacting(GcTaskContext context, SparsePack pack) {
     return !context.remote()
+        || pack.exposed()
         || deadBytes(pack) >= MIN_REMOTE_DEAD_BYTES
         || context.underPressure().getAsBoolean();
   }

@@ -66,7 +66,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Rewrites a segment in its bucket's layout, spread over the nodes, with more replicas in a
-/// Replicated bucket, or under a new key generation.
+/// Replicated bucket, under a new key generation, or with its digests encrypted.
 ///
 /// The new segment has the same data and manifest, but a new layout and write id. It is read back
 /// before the catalog swaps it in. The old segment remains until the GC grace period after the swap
@@ -119,12 +119,27 @@ final class RestripeHandler {
                   .filter(OriginRank::acceptsShards)
                   .map(origin -> origin.id())
                   .toList();
-          return isUnneeded(request, bucket, targetLayout, writable)
-              ? Future.succeededFuture(new RestripeResult(RestripeResult.Outcome.UNNEEDED))
-              : manifests
-                  .read(request.segment())
-                  .compose(manifest -> selectOrigins(request, redundancy, targetLayout, manifest));
+          boolean unneeded = isUnneeded(request, bucket, targetLayout, writable);
+          if (unneeded && !WriteId.parse(request.segment().writeId()).isBeforeFormat5()) {
+            return unneeded();
+          }
+          return manifests
+              .read(request.segment())
+              .compose(manifest ->
+                  unneeded && !showsDigests(manifest)
+                      ? unneeded()
+                      : selectOrigins(request, redundancy, targetLayout, manifest));
         });
+  }
+
+  private static Future<RestripeResult> unneeded() {
+    return Future.succeededFuture(new RestripeResult(RestripeResult.Outcome.UNNEEDED));
+  }
+
+  /// Returns whether the stored footer has the digests of an encrypted object in the clear.
+  private static boolean showsDigests(SegmentManifest manifest) {
+    return manifest.draft().writeId().isBeforeFormat5()
+        && EncryptionMetadata.isEncrypted(manifest.draft().attributes().headers());
   }
 
   /// In a Replicated bucket, counts the actual locations, because some replicas may have been
@@ -164,7 +179,7 @@ final class RestripeHandler {
     long spread =
         redundancy.isPlacedByKey()
             ? PlacementHash.of(manifest.draft())
-            : WriteId.parse(segment.writeId()).counter();
+            : WriteId.parse(segment.writeId()).placementSeed();
     var placeRequest =
         new PlacementRequest(
                 targetLayout.shards(),
@@ -186,12 +201,15 @@ final class RestripeHandler {
                   Future.failedFuture(
                       KintsugiException.unavailable(reason, FailureReason.TOO_FEW_ORIGINS));
               case WriteLayoutDecision.Write write ->
-                  isUnneeded(
-                          request,
-                          redundancy.bucket(),
-                          write.layout(),
-                          placement.origins().stream().map(origin -> origin.originId()).toList())
-                      ? Future.succeededFuture(new RestripeResult(RestripeResult.Outcome.UNNEEDED))
+                  !showsDigests(manifest)
+                          && isUnneeded(
+                              request,
+                              redundancy.bucket(),
+                              write.layout(),
+                              placement.origins().stream()
+                                  .map(origin -> origin.originId())
+                                  .toList())
+                      ? unneeded()
                       : rewriteAndSwap(
                           request,
                           new RestripePlan(
@@ -259,7 +277,7 @@ final class RestripeHandler {
                   // reservation.
                   return Future.succeededFuture()
                       .compose(_ -> write(source, plan, reservation))
-                      .compose(segment -> requireImproved(request, plan.bucket(), segment))
+                      .compose(segment -> requireImproved(request, plan, segment))
                       .onFailure(_ -> reservation.release())
                       .compose(segment -> swap(request, segment, reservation))
                       .onFailure(_ ->
@@ -278,9 +296,11 @@ final class RestripeHandler {
 
   /// Packed segments are placed again when they are sent, which can narrow their layout.
   private Future<Segment> requireImproved(
-      RestripeSegment request, Bucket bucket, Segment rewritten) {
+      RestripeSegment request, RestripePlan plan, Segment rewritten) {
     var holders = rewritten.locations().stream().map(ShardLocation::originId).toList();
-    return isUnneeded(request, bucket, rewritten.layout(), holders)
+    boolean narrowed = rewritten.layout().shards() < plan.write().layout().shards();
+    return (narrowed || !showsDigests(plan.manifest()))
+            && isUnneeded(request, plan.bucket(), rewritten.layout(), holders)
         ? Future.failedFuture(
             KintsugiException.unavailable(
                 "Cannot widen the segment: origins became unwritable during the restripe",

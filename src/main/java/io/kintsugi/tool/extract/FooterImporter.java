@@ -5,7 +5,6 @@ import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.core.format.PartialManifest;
-import io.kintsugi.core.format.SegmentManifest;
 import io.kintsugi.core.format.WriteId;
 import io.kintsugi.metadata.catalog.object.VersioningMode;
 import java.time.Instant;
@@ -125,16 +124,16 @@ final class FooterImporter {
       if (index.isSettled(writeId)) {
         return;
       }
-      var manifest = origins.readManifest(writeId, copy);
+      var footer = origins.readFooter(writeId, copy);
       var prefix = UNDESCRIBED + writeId;
-      if (manifest == null) {
+      if (footer == null) {
         if (undescribedOnOrigin++ < MAX_UNDESCRIBED_PER_ORIGIN) {
           undescribedWrites += map.containsPrefix(prefix) ? 0 : 1;
           map.put(prefix + copy.origin() + "/" + undescribedOnOrigin, copy);
         }
         return;
       }
-      write = describe(manifest);
+      write = describe(footer);
       undescribedWrites -= map.containsPrefix(prefix) ? 1 : 0;
       for (var earlier = map.scan(prefix).iterator(); earlier.hasNext(); ) {
         write = write.withCopy(earlier.next().value(ShardCopy.class));
@@ -143,11 +142,12 @@ final class FooterImporter {
     index.putWrite(null, write.withCopy(copy));
   }
 
-  private SegmentWrite describe(SegmentManifest manifest) {
+  private SegmentWrite describe(OriginSet.Footer footer) {
+    var manifest = footer.manifest();
     var draft = manifest.draft();
     var segment = draft.segment();
     var write =
-        SegmentWrite.of(draft.writeId(), segment.ordinal(), draft.layout(), draft.footerBytes());
+        SegmentWrite.of(draft.writeId(), segment.ordinal(), draft.layout(), footer.sizeBytes());
     var upload = draft.upload();
     var version = draft.version();
     if (upload != null) {
@@ -303,15 +303,22 @@ final class FooterImporter {
     history.add(version.asUncertain(order, nullVersion));
   }
 
-  private static ObjectInfo toInfo(
+  /// Without the cluster key, the ETag of an encrypted object is unknown.
+  private ObjectInfo toInfo(
       PartialManifest.Attributes attributes,
       Map<String, String> headers,
       long sizeBytes,
       String etag,
       Instant created) {
+    boolean hidden = origins.keys() == null && EncryptionMetadata.isEncrypted(headers);
     return VersionAttributes.fromFooterHeaders(
         new ObjectInfo(
-            sizeBytes, etag, attributes.contentType(), headers, attributes.metadata(), created));
+            sizeBytes,
+            hidden ? "" : etag,
+            attributes.contentType(),
+            headers,
+            attributes.metadata(),
+            created));
   }
 
   private static String md5(String hex) {

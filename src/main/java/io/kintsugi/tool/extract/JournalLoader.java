@@ -5,6 +5,7 @@ import io.kintsugi.core.changelog.JournalBodyFormat;
 import io.kintsugi.core.changelog.StoredChange;
 import io.kintsugi.core.changelog.StoredSnapshotRow;
 import io.kintsugi.core.format.JournalFileName;
+import io.kintsugi.metadata.journal.JournalCipher;
 import io.kintsugi.metadata.journal.PoolMembership;
 import io.kintsugi.metadata.journal.recovery.JournalCoverage;
 import io.kintsugi.metadata.journal.recovery.JournalFileIndexer;
@@ -35,6 +36,7 @@ final class JournalLoader {
   private final StoreIndex index;
   private final JournalApplier applier;
   private final ExtractListener listener;
+  private final @Nullable JournalCipher cipher;
   private final Map<Long, List<RecordSpan>> recordsByInstance = new TreeMap<>();
   private final List<Snapshot> snapshots = new ArrayList<>();
   private final Map<String, Path> rootsByName = new HashMap<>();
@@ -46,6 +48,8 @@ final class JournalLoader {
     this.index = index;
     this.listener = listener;
     applier = new JournalApplier(index);
+    var keys = origins.keys();
+    cipher = keys == null ? null : new JournalCipher(keys, origins.clusterId());
   }
 
   /// Returns the reasons why the index may differ from the catalog.
@@ -70,7 +74,7 @@ final class JournalLoader {
     double total = parts.size() + path.size();
     int done = 0;
     for (var part : parts) {
-      read(part, StoredSnapshotRow.class, this::applyRow);
+      read(part, StoredSnapshotRow.class, row -> applyRow(seq, row));
       listener.onProgress(PHASE, ++done / total, "");
     }
     for (var record : path) {
@@ -181,9 +185,11 @@ final class JournalLoader {
   }
 
   // Without the key, an entry can contain anything, so other exceptions mean that it is invalid.
-  private void applyRow(StoredSnapshotRow row) {
+  private void applyRow(long snapshotSeq, StoredSnapshotRow row) {
     try {
-      applier.applyRow(row);
+      var json =
+          cipher == null ? row.rowJson() : cipher.revealRowDigests(snapshotSeq, row.rowJson());
+      applier.applyRow(new StoredSnapshotRow(row.table(), json));
     } catch (ExtractException e) {
       throw e;
     } catch (RuntimeException _) {
@@ -200,7 +206,9 @@ final class JournalLoader {
     }
     seq = change.seq();
     try {
-      if (!applier.applyChange(change)) {
+      var json =
+          cipher == null ? change.bodyJson() : cipher.revealChangeDigests(seq, change.bodyJson());
+      if (!applier.applyChange(new StoredChange(seq, change.kind(), change.at(), json))) {
         addDoubt("a newer version of Kintsugi wrote changes that this one does not know");
       }
     } catch (ExtractException e) {

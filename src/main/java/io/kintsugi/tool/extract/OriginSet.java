@@ -284,8 +284,10 @@ final class OriginSet {
         : JournalRecord.decode(source, offset, end, keys);
   }
 
-  /// Returns the manifest in a shard's footer, or null unless it is valid and belongs to the write.
-  @Nullable SegmentManifest readManifest(WriteId writeId, ShardCopy copy) {
+  record Footer(SegmentManifest manifest, int sizeBytes) {}
+
+  /// Returns a shard's footer, or null unless it is valid and belongs to the write.
+  @Nullable Footer readFooter(WriteId writeId, ShardCopy copy) {
     try (var file = openShard(copy)) {
       long end = copy.endOffset(file.size());
       int length =
@@ -303,7 +305,7 @@ final class OriginSet {
               : ShardFooter.decode(footer, keys);
       return decoded instanceof ShardFooter.Decoded.Ok(var manifest)
               && manifest.draft().writeId().equals(writeId)
-          ? manifest
+          ? new Footer(manifest, length)
           : null;
     } catch (IOException _) {
       return null;

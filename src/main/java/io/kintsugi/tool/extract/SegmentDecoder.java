@@ -85,8 +85,10 @@ final class SegmentDecoder implements AutoCloseable {
 
   private @Nullable SegmentManifest findManifest() {
     return copies.stream()
-        .map(copy -> origins.readManifest(write.writeId(), copy))
-        .filter(manifest -> manifest != null && manifest.matches(header))
+        .map(copy -> origins.readFooter(write.writeId(), copy))
+        .filter(Objects::nonNull)
+        .map(OriginSet.Footer::manifest)
+        .filter(manifest -> manifest.matches(header))
         .findFirst()
         .orElse(null);
   }

@@ -1,10 +1,10 @@
 package io.kintsugi.common.sql;
 
-import java.sql.SQLException;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.nio.file.Path;
+import java.sql.SQLException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -30,7 +30,8 @@ class PgConnectionConfigTest {
 
   @Test
   void parsesFullUri() {
-    assertThat(PgConnectionConfig.parse("postgres://ann:secret@db.example:6432/store?sslmode=disable"))
+    assertThat(
+            PgConnectionConfig.parse("postgres://ann:secret@db.example:6432/store?sslmode=disable"))
         .isEqualTo(new PgConnectionConfig("db.example", 6432, "store", "ann", "secret"));
   }
 
@@ -42,7 +43,8 @@ class PgConnectionConfigTest {
 
   @Test
   void decodesPercentEscapesButNotPlus() {
-    var address = PgConnectionConfig.parse("postgres://a%40b:p%2Fq%3A+%25@my_db/sto%20re?sslmode=disable");
+    var address =
+        PgConnectionConfig.parse("postgres://a%40b:p%2Fq%3A+%25@my_db/sto%20re?sslmode=disable");
     assertThat(address).isEqualTo(new PgConnectionConfig("my_db", 5432, "sto re", "a@b", "p/q:+%"));
     assertThat(address.jdbcUrl())
         .startsWith("jdbc:postgresql://my_db:5432/sto%20re?sslmode=disable&");

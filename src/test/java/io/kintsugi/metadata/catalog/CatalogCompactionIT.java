@@ -24,6 +24,7 @@ import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogGcContract.ClassifyOrphans;
 import io.kintsugi.contract.catalog.CatalogGcContract.ConfirmDeleted;
 import io.kintsugi.contract.catalog.CatalogGcContract.FindSparsePacks;
@@ -190,6 +191,44 @@ class CatalogCompactionIT {
     }
     assertThat(catalog.call(FIND_SPARSE_PACKS, request).packs())
         .containsExactly(new SparsePack(oldPack, 10 * 1024, 0, 0));
+  }
+
+  private static List<SparsePack> findExposed(String pack, int records) {
+    var packs = List.of(new SealedPack(pack, records * 1024L));
+    return catalog
+        .call(FIND_SPARSE_PACKS, new FindSparsePacks("o0", INCARNATION, packs, 1, true))
+        .packs();
+  }
+
+  @Test
+  void packFromBeforeFormat5IsExposedByAnyGarbage() {
+    for (int i = 0; i < 3; i++) {
+      put("k" + i);
+    }
+    assertThat(findExposed(oldPack, 3)).isEmpty();
+    CatalogFixture.await(delete(bucket, "k0"));
+    assertThat(findExposed(oldPack, 3))
+        .containsExactly(new SparsePack(oldPack, 3 * 1024, 2 * RECORD_BYTES, 2, true));
+  }
+
+  @Test
+  void newPackIsExposedOnlyByAnOldEncryptedRecord() {
+    var request = moveRequest(put("plain"), put("encrypted"), put("kept"));
+    catalog.call(MOVE_RECORDS, request);
+    catalog.sql(
+        "UPDATE location SET attempt_id = encode(set_byte(uuid_send(attempt_id), 10, 8), 'hex')::uuid"
+            + " WHERE container = '%s'".formatted(newPack));
+    catalog.sql(
+        "UPDATE version SET headers = '{\"x-kintsugi-data-key\": \"c1.A\"}' WHERE key = 'encrypted'");
+    for (var key : List.of("plain", "encrypted")) {
+      assertThat(findExposed(newPack, 3)).isEmpty();
+      CatalogFixture.await(delete(bucket, key));
+      advancePastGrace();
+      catalog.call(
+          CatalogGcContract.RETIRE_SEGMENTS,
+          new CatalogGcContract.RetireSegments(acquireLease(), 100, false));
+    }
+    assertThat(findExposed(newPack, 3)).hasSize(1);
   }
 
   @Test

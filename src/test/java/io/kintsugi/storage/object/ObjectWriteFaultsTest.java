@@ -15,6 +15,7 @@ import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.format.WriteId;
 import io.kintsugi.storage.object.ObjectFakeOrigin.Fault;
 import io.kintsugi.storage.object.support.DataPathConfig;
 import io.kintsugi.testing.FakeCatalogObjects;
@@ -114,7 +115,7 @@ class ObjectWriteFaultsTest extends ObjectTestBase {
     assertThat(fixture.catalog.sessionRenewals)
         .filteredOn(renewal -> renewal.sessionId().equals(unknown))
         .isNotEmpty()
-        .allMatch(renewal -> renewal.lowWatermark() == 1);
+        .allMatch(renewal -> renewal.lowWatermark() == WriteId.FORMAT_5_BIT + 1);
 
     fixture.catalog.discardsFail = false;
     assertDiscarded(fixture.catalog.objects.commits.getFirst());
@@ -308,7 +309,8 @@ class ObjectWriteFaultsTest extends ObjectTestBase {
         .publish(CatalogJournalContract.FENCE_CHANGED, new FenceState(FenceCode.READY, null));
     fixture.awaitUntil(() -> !fixture.catalog.sessionRenewals.isEmpty());
     // The first PUT used ids 1 to 4, and the pending one has reserved id 5.
-    assertThat(fixture.catalog.sessionRenewals.getLast().lowWatermark()).isEqualTo(5);
+    assertThat(fixture.catalog.sessionRenewals.getLast().lowWatermark())
+        .isEqualTo(WriteId.FORMAT_5_BIT + 5);
   }
 
   @ParameterizedTest

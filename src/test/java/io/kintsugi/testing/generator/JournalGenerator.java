@@ -29,6 +29,7 @@ import io.kintsugi.core.changelog.StoredSegment;
 import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.JournalRecord;
+import io.kintsugi.core.format.WriteId;
 import io.kintsugi.testing.generator.GeneratedWrites.Write;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -79,7 +80,7 @@ final class JournalGenerator {
             .map(change -> encode(instanceId, change))
             .forEachOrdered(content::writeBytes);
         if (content.size() >= FILE_BYTES || from + BATCH_SIZE >= end) {
-          var name = new JournalFileName(instanceId, files++, false).path();
+          var name = new JournalFileName(instanceId, WriteId.FORMAT_5_BIT | files++, false).path();
           var file = Files.write(origins.getFirst().resolve(name), content.toByteArray());
           for (var origin : origins.subList(1, origins.size())) {
             Files.createLink(origin.resolve(name), file);

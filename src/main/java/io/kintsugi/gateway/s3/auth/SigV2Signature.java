@@ -112,7 +112,8 @@ record SigV2Signature(
         signedAt);
   }
 
-  private static SigV2Signature fromQuery(S3RequestHead head, String resource, @Nullable String hostBucket) {
+  private static SigV2Signature fromQuery(
+      S3RequestHead head, String resource, @Nullable String hostBucket) {
     var accessKey = head.param("AWSAccessKeyId");
     var signature = head.param("Signature");
     var expires = head.param("Expires");

@@ -23,7 +23,7 @@ public record PlacementConstraints(
   static PlacementConstraints forTask(HealTask task, byte[] footer, KeyRing keys) {
     var segment = task.segment();
     var strategy = task.strategy();
-    long writeCounter = WriteId.parse(segment.writeId()).counter();
+    long writeCounter = WriteId.parse(segment.writeId()).placementSeed();
     boolean small =
         segment.layout().k() == 1 && segment.sizeBytes() <= ErasureGeometry.SMALL_SEGMENT_BYTES;
     return new PlacementConstraints(

@@ -52,19 +52,34 @@ public final class PackCompactionRepository {
   private static final int MAX_MOVES = 1000;
 
   /// MATERIALIZED ensures a single evaluation even without table statistics.
+  ///
+  /// The catalog forgets what a dead record was, so any garbage makes a pack from before format 5
+  /// exposed. Such a pack waits for the restripes of its records, to be compacted only once.
   private static final String FIND =
       """
       WITH live AS MATERIALIZED (
-        SELECT l.container, sum(l.length)::bigint AS bytes, count(*) AS records
+        SELECT l.container, sum(l.length)::bigint AS bytes, count(*) AS records,
+               sum((l.length + 63) & -64) AS padded_bytes,
+               bool_or(before_format_5(l.attempt_id)) AS old
           FROM location l JOIN segment s USING (write_id)
          WHERE l.origin_id = $1 AND l.origin_incarnation = $2 AND l.container = ANY($3::text[])
            AND l.state = 'durable' AND s.live
          GROUP BY l.container
+      ), exposed AS MATERIALIZED (
+        SELECT u.name FROM unnest($3::text[], $4::bigint[]) AS u(name, size)
+          JOIN live v ON v.container = u.name
+         WHERE CASE WHEN $6 AND v.padded_bytes < u.size AND (v.old OR EXISTS (
+                      SELECT FROM exposed_pack p WHERE p.origin_id = $1 AND p.name = u.name))
+                    THEN NOT EXISTS (
+                      SELECT FROM location l JOIN heal_task t USING (write_id)
+                       WHERE l.origin_id = $1 AND l.container = u.name AND t.state = 'open'
+                         AND t.cause = 'restripe' AND t.failures = 0) END
       )
-      SELECT u.name, u.size, coalesce(v.bytes, 0), coalesce(v.records, 0)
+      SELECT u.name, u.size, coalesce(v.bytes, 0), coalesce(v.records, 0), e.name IS NOT NULL
         FROM unnest($3::text[], $4::bigint[]) AS u(name, size)
         LEFT JOIN live v ON v.container = u.name
-       WHERE coalesce(v.bytes, 0) * 100 < u.size * $5
+        LEFT JOIN exposed e ON e.name = u.name
+       WHERE (coalesce(v.bytes, 0) * 100 < u.size * $5 OR e.name IS NOT NULL)
          AND NOT EXISTS (SELECT FROM orphan_candidate r WHERE r.origin_id = $1 AND r.name = u.name
                             AND r.state <> 'seen')
        ORDER BY v.bytes NULLS FIRST, u.name
@@ -129,12 +144,14 @@ public final class PackCompactionRepository {
             request.incarnation(),
             request.packs().stream().map(SealedPack::name).toArray(String[]::new),
             request.packs().stream().map(SealedPack::sizeBytes).toArray(Long[]::new),
-            request.livePercent())
+            request.livePercent(),
+            request.withExposed())
         .map(rows -> new SparsePacks(SqlRows.map(rows, PackCompactionRepository::toPack)));
   }
 
   private static SparsePack toPack(Row row) {
-    return new SparsePack(row.getString(0), row.getLong(1), row.getLong(2), row.getLong(3));
+    return new SparsePack(
+        row.getString(0), row.getLong(1), row.getLong(2), row.getLong(3), row.getBoolean(4));
   }
 
   /// Updates the locations. Follows the global lock order: GC lease, session, segments.

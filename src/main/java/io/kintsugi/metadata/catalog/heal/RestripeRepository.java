@@ -37,8 +37,8 @@ import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Enqueues segments whose layout differs from their bucket's or that are not spread as well as
-/// they could be, and replaces them with the rewritten segments.
+/// Enqueues segments whose layout differs from their bucket's, that are not spread as well as they
+/// could be or whose footers show too much, and replaces them with the rewritten segments.
 public final class RestripeRepository {
   /// SQL expression: the data shards that bucket `b` prescribes for segment `c`. Small segments are
   /// always replicated.
@@ -107,6 +107,11 @@ public final class RestripeRepository {
            WHERE x.write_id = c.write_id))
       """;
 
+  /// SQL condition: the footer of segment `c` has the digests of the encrypted version `v` in the
+  /// clear.
+  private static final String SHOWS_DIGESTS =
+      "(before_format_5(c.write_id) AND (v.headers ->> 'x-kintsugi-data-key') IS NOT NULL)";
+
   /// A segment has only one open task, so a task that cannot succeed must not exclude one that can.
   /// Queued moves and failed repairs therefore become restripes, which also move and repair. A
   /// failed restripe that no longer fits the pool becomes a move if a drain waits for it.
@@ -121,7 +126,7 @@ public final class RestripeRepository {
       ), mismatched AS MATERIALIZED (
         SELECT c.write_id, c.m, b.strategy = 'Replicated' AS replicated, %s AS fits
           FROM page c JOIN version v ON v.version_id = c.owner_id JOIN bucket b USING (bucket_id)
-         WHERE CASE WHEN b.strategy = 'Replicated' THEN %s ELSE %s OR %s OR %s END
+         WHERE %s OR CASE WHEN b.strategy = 'Replicated' THEN %s ELSE %s OR %s OR %s END
       ), opened AS (
         INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)
         SELECT write_id, 'restripe', 0, 'Background', m FROM mismatched
@@ -150,7 +155,13 @@ public final class RestripeRepository {
              (SELECT count(*) FROM mismatched WHERE fits AND NOT replicated)
         FROM page
       """
-          .formatted(LAYOUT_FITS, LACKS_COPIES, LAYOUT_DIFFERS, IS_CONCENTRATED, CAN_SPREAD_WIDER);
+          .formatted(
+              LAYOUT_FITS,
+              SHOWS_DIGESTS,
+              LACKS_COPIES,
+              LAYOUT_DIFFERS,
+              IS_CONCENTRATED,
+              CAN_SPREAD_WIDER);
 
   /// SQL condition: task `t` is an unclaimed restripe of a segment after `$1` and up to `$2`.
   private static final String IS_QUEUED =

@@ -60,6 +60,25 @@ final class SnapshotCursor {
       "SELECT FROM (SELECT pid FROM pg_locks WHERE NOT granted AND locktype = 'relation' OFFSET 0) w"
           + " WHERE pg_backend_pid() = ANY(pg_blocking_pids(pid))";
 
+  /// Precedes the JSON of a row of `object` whose version is encrypted.
+  private static final String ENCRYPTED = "!";
+
+  /// SQL expression: the prefix of the current row `r` of `object`. It reads only a partial index.
+  private static final String CURRENT_OBJECT_PREFIX =
+      """
+      coalesce((SELECT '%s' FROM version v WHERE v.version_id = r.version_id
+                   AND (v.headers ->> 'x-kintsugi-data-key') IS NOT NULL), '')
+      """
+          .formatted(ENCRYPTED);
+
+  /// The same for a row that has changed. If its version is gone, it counts as encrypted.
+  private static final String CHANGED_OBJECT_PREFIX =
+      """
+      coalesce((SELECT '' FROM version v WHERE v.version_id = (row_json::json ->> 'version_id')::uuid
+                   AND (v.headers ->> 'x-kintsugi-data-key') IS NULL), '%s')
+      """
+          .formatted(ENCRYPTED);
+
   private final RuntimeEnvironment env;
   private final long id;
   private final Promise<SqlConnection> connection = Promise.promise();
@@ -184,6 +203,7 @@ final class SnapshotCursor {
     // The block checksums of a large file would not fit into a record, and can be computed again.
     var row =
         table.equals("tree_file") ? "(row_json::jsonb - 'block_checksums')::text" : "row_json";
+    boolean objects = table.equals("object");
     var sql =
         """
         SELECT pg_relation_size('%1$s') / current_setting('block_size')::int;
@@ -193,13 +213,21 @@ final class SnapshotCursor {
            WHERE source = '%1$s'::regclass AND address >= '(%2$s,0)' AND address < '(%3$s,0)'
              AND NOT pg_visible_in_snapshot(writer, '%4$s') ORDER BY address, number)
         SELECT %6$s FROM (
-          SELECT row_json FROM changed WHERE row_json IS NOT NULL
+          SELECT %7$s row_json AS row_json FROM changed WHERE row_json IS NOT NULL
           UNION ALL
-          SELECT row_to_json(r)::text FROM %1$s r WHERE ctid >= '(%2$s,0)' AND ctid < '(%3$s,0)'
+          SELECT %8$s row_to_json(r)::text FROM %1$s r WHERE ctid >= '(%2$s,0)' AND ctid < '(%3$s,0)'
              AND NOT EXISTS (SELECT FROM changed c WHERE c.address = r.ctid)) kept
          WHERE %5$s
         """
-            .formatted(table, nextBlock, nextBlock + rangeBlocks, visibility, filter, row);
+            .formatted(
+                table,
+                nextBlock,
+                nextBlock + rangeBlocks,
+                visibility,
+                filter,
+                row,
+                objects ? CHANGED_OBJECT_PREFIX + "||" : "",
+                objects ? CURRENT_OBJECT_PREFIX + "||" : "");
     return execute(sql)
         .map(rows -> {
           tableBlocks = nextBlock == 0 ? rows.iterator().next().getLong(0) : tableBlocks;
@@ -218,7 +246,9 @@ final class SnapshotCursor {
         .compose(rows -> {
           for (var row : rows) {
             var json = row.getString(0);
-            fetched.add(new SnapshotRow(table, json));
+            boolean encrypted = json.startsWith(ENCRYPTED);
+            json = encrypted ? json.substring(ENCRYPTED.length()) : json;
+            fetched.add(new SnapshotRow(table, json, encrypted));
             fetchedChars += json.length();
           }
           return rows.size() > 0 ? Future.succeededFuture() : startNextRange();

@@ -32,6 +32,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -83,6 +84,8 @@ public final class JournalMaintenance {
   private final Duration witnessInterval;
   private long lastSnapshotBytes;
   private int purgedGeneration;
+  private boolean holdsOldFormat;
+  private boolean oldFormatSuperseded;
 
   /// Whether the whole journal has been read and compared since replication started.
   private boolean verified;
@@ -244,6 +247,9 @@ public final class JournalMaintenance {
   /// written to.
   private void trackReplicas(List<OriginJournal> journals) {
     remoteCopier.onInventory(journals);
+    holdsOldFormat =
+        usable(journals).stream()
+            .anyMatch(journal -> !filesOf(journal, JournalFileName::isBeforeFormat5).isEmpty());
     replicaOrigins =
         journals.stream()
             .filter(journal -> !journal.files().isEmpty())
@@ -262,7 +268,10 @@ public final class JournalMaintenance {
       return advanceWitnessSeq()
           .compose(_ -> publishMembership())
           .compose(_ -> listOrigins())
-          .compose(origins -> scrubIfDue(origins).compose(_ -> runIfNeeded(origins)))
+          .compose(origins ->
+              scrubIfDue(origins)
+                  .compose(_ -> runIfNeeded(origins))
+                  .compose(_ -> purgeOldFormatIfDue(origins)))
           .compose(_ -> trim.failed() ? trim : Future.succeededFuture())
           .compose(_ -> PeriodicJob.outcome(originError));
     });
@@ -312,35 +321,59 @@ public final class JournalMaintenance {
               if (replicator.generation() < generation) {
                 return PeriodicJob.outcome("The journal does not have the new key generation yet");
               }
-              int copies = possibleCopies(origins);
-              boolean due = purgedGeneration < generation;
-              return maintain(copies, due).compose(_ -> maintain(copies, due));
+              return supersede(origins, purgedGeneration < generation);
             })
             .compose(_ -> {
               purgedGeneration = generation;
-              return loader.load(ReadMode.REPAIR);
+              return purge(file -> file.generation() < generation, "key is retired");
             })
-            .compose(inventory ->
-                SequentialFutures.forEach(
-                    inventory.journalsOf(replicator.clusterId()),
-                    journal -> remove(journal, filesBefore(generation, journal), "key is retired")))
-            .compose(_ -> loader.load(ReadMode.REPAIR))
-            .compose(inventory -> {
-              trackReplicas(usable(inventory.journalsOf(replicator.clusterId())));
-              var unfinished =
-                  inventory.originIds(journal ->
-                      journal.error() != null || !filesBefore(generation, journal).isEmpty());
-              return unfinished.isEmpty()
-                  ? remoteCopier.copyNow()
-                  : PeriodicJob.outcome("Cannot remove the old journal files from " + unfinished);
-            }));
+            .compose(unfinished ->
+                unfinished.isEmpty()
+                    ? remoteCopier.copyNow()
+                    : PeriodicJob.outcome(
+                        "Cannot remove the old journal files from " + unfinished)));
   }
 
-  private static List<String> filesBefore(int generation, OriginJournal journal) {
-    return journal.files().stream()
-        .filter(file -> file.generation() < generation)
-        .map(JournalFileName::fileName)
-        .toList();
+  /// Replaces the files from before format 5, which show the digests of encrypted objects. An
+  /// origin that is away keeps them until the journal is next read.
+  private Future<Void> purgeOldFormatIfDue(List<OriginState> origins) {
+    boolean canCopy =
+        origins.stream().allMatch(JournalPlacementPolicy::isUsable)
+            || JournalPlacementPolicy.usableDomains(origins) >= replicator.targetCopies();
+    if (!holdsOldFormat || !verified || !canCopy) {
+      return Future.succeededFuture();
+    }
+    return supersede(origins, !oldFormatSuperseded)
+        .onSuccess(_ -> oldFormatSuperseded = true)
+        .compose(_ -> remoteCopier.copyNow())
+        .compose(_ -> purge(JournalFileName::isBeforeFormat5, "written before format 5"))
+        .compose(_ -> remoteCopier.copyNow());
+  }
+
+  /// Completes the journal's copies. With two new snapshots, it needs none of its present files.
+  private Future<Void> supersede(List<OriginState> origins, boolean snapshotsDue) {
+    int copies = possibleCopies(origins);
+    return maintain(copies, snapshotsDue).compose(_ -> maintain(copies, snapshotsDue));
+  }
+
+  /// Removes superseded files, and returns the origins that may still have some.
+  private Future<List<String>> purge(Predicate<JournalFileName> superseded, String reason) {
+    return loader
+        .load(ReadMode.REPAIR)
+        .compose(inventory ->
+            SequentialFutures.forEach(
+                inventory.journalsOf(replicator.clusterId()),
+                journal -> remove(journal, filesOf(journal, superseded), reason)))
+        .compose(_ -> loader.load(ReadMode.REPAIR))
+        .map(inventory -> {
+          trackReplicas(usable(inventory.journalsOf(replicator.clusterId())));
+          return inventory.originIds(
+              journal -> journal.error() != null || !filesOf(journal, superseded).isEmpty());
+        });
+  }
+
+  private static List<String> filesOf(OriginJournal journal, Predicate<JournalFileName> filter) {
+    return journal.files().stream().filter(filter).map(JournalFileName::fileName).toList();
   }
 
   /// Does not wait for other tasks, since a snapshot can take long.

@@ -239,7 +239,9 @@ public final class JournalReplicator {
 
   JournalFileName newFile(boolean snapshot) {
     return new JournalFileName(
-        instanceId, WriteId.firstCounter(generation) | ++fileCounter, snapshot);
+        instanceId,
+        WriteId.firstCounter(generation) | WriteId.FORMAT_5_BIT | ++fileCounter,
+        snapshot);
   }
 
   /// Completes when every change committed so far is durable on the replicas.

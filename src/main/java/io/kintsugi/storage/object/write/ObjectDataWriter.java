@@ -139,7 +139,7 @@ public final class ObjectDataWriter implements UploadTarget {
                 context, draft, bucket, placementHash(), reservation, etagHasher, 0);
         return Future.succeededFuture();
       }
-      long seed = redundancy.isPlacedByKey() ? placementHash() : writeId.counter();
+      long seed = redundancy.isPlacedByKey() ? placementHash() : writeId.placementSeed();
       var striped = new FailoverSegmentWriter(context, draft, bucket, seed, reservation, memory);
       segment = striped;
       return striped.open(etagHasher);

@@ -178,7 +178,8 @@ class SigV2SignatureTest {
   @Test
   void paddingCannotChangeWhatWasSigned() {
     var url = presign("/k", "PUT\n\n\n" + EXPIRES + "\nx-amz-copy-source:/b/a\n/johnsmith/k");
-    assertThat(authenticate("PUT", url + "&x-amz-copy-source=/b/a%20", Map.of(), NOW).head().headers())
+    assertThat(
+            authenticate("PUT", url + "&x-amz-copy-source=/b/a%20", Map.of(), NOW).head().headers())
         .containsEntry("x-amz-copy-source", "/b/a");
     var slash = presign("/b-1%2Fk/", "GET\n\n\n" + EXPIRES + "\n/b-1%2Fk");
     assertRejected(
