@@ -159,7 +159,7 @@ drop_image_defaults() {
   done
 }
 
-# Sets $root_user and $root_password, which may be empty.
+# Sets $root_user, $root_password and $previous_password, which may be empty.
 read_credentials() {
   drop_image_defaults
   read_environment_file
@@ -167,6 +167,8 @@ read_credentials() {
   root_user=$value
   take_secret ROOT_PASSWORD SECRET_KEY secret_key
   root_password=$value
+  take_secret ROOT_PASSWORD_OLD SECRET_KEY_OLD secret_key_old
+  previous_password=$value
 }
 
 translate_credentials() {
@@ -356,14 +358,30 @@ follow_certificate() {
   ) </dev/null >/dev/null &)
 }
 
+# Prints the store that has the data directory, or gets it, as VolumeLayout chooses it.
+find_home_store() {
+  local volume store=${volumes[0]}/$STORE
+  for volume in "${volumes[@]}"; do
+    [ ! "$volume/$STORE/node/node.lock" -nt "$store/node/node.lock" ] || store=$volume/$STORE
+  done
+  echo "$store"
+}
+
+# Only the volume with the data directory may hold a private key.
 translate_tls() {
+  local volume store
+  store=$(find_home_store)
+  for volume in "${volumes[@]}"; do
+    [[ $volume/$STORE == "$store" || $volume/$STORE == "$certs" || $volume/$STORE == "${KINTSUGI_TLS_KEY:+${KINTSUGI_TLS_KEY%/*}}" ]] \
+      || "${as_owner[@]}" rm -f "$volume/$STORE"/{private.key,public.crt} 2>/dev/null || true
+  done
   if [ -z "$certs" ]; then
     [ -n "${KINTSUGI_TLS:-}${KINTSUGI_TLS_CERT:-}" ] || options+=(--tls=off --allow-plain-http)
     return
   fi
   if ! "${as_owner[@]}" test -r "$certs/public.crt" -a -r "$certs/private.key"; then
-    follow_certificate "${volumes[0]}/$STORE"
-    certs=${volumes[0]}/$STORE
+    follow_certificate "$store"
+    certs=$store
   fi
   # Like MinIO, the node serves a renewed certificate by itself.
   options+=("--tls-cert=$certs/public.crt" "--tls-key=$certs/private.key" --watch)
@@ -371,7 +389,7 @@ translate_tls() {
 
 run_minio_server() {
   local value used='' ignored=() volumes=() options=() address='' console_address='' certs='' words word
-  local buckets=${KINTSUGI_BUCKETS:-} root_user root_password as_owner
+  local buckets=${KINTSUGI_BUCKETS:-} root_user root_password previous_password as_owner
   read_arguments "$@"
   read_credentials
   take VOLUMES DATA_DIR
@@ -393,6 +411,8 @@ run_minio_server() {
     || echo "One directory gives no redundancy: damage is found and never served, but cannot be repaired. Name one per disk for that."
   export KINTSUGI_BUCKETS=$buckets
   unset "${!MINIO_@}"
+  # They open the copies of the cluster key.
+  export MINIO_ROOT_PASSWORD=$root_password MINIO_ROOT_PASSWORD_OLD=$previous_password
   [ ${#as_owner[@]} = 0 ] || cd /
   exec "${as_owner[@]}" "$home/bin/kintsugi" serve-volumes "${options[@]}" "${volumes[@]/#/--volume=}"
 }

@@ -164,11 +164,15 @@ record VerticleSettingsFactory(
   }
 
   private AccessVerticle.Settings access(NodeConfig config) {
+    var s3 = s3(config);
     return new AccessVerticle.Settings(
         database.address(),
+        config.dataDir(),
         config.clusterKeyFile(),
         config.mode() != NodeMode.DEV,
-        s3(config).accessKey(),
+        s3.accessKey(),
+        s3.secretKey(),
+        s3.secretFile(),
         config.secrets().adminToken(),
         config.secrets().adminLogin(),
         config.oidc());

@@ -220,7 +220,6 @@ class MinioInvocationIT {
             "MINIO_DEFAULT_BUCKETS=private, site:download;inbox:upload",
             "MINIO_STS_DURATION=24h",
             "MINIO_UPDATE=off");
-    var token = "Authorization: Bearer " + ROOT + ":" + secretOf(ROOT);
     var body = NodeS3Client.randomBytes(1, 1 << 20);
     try (var node = start(variables, "data{1...3}");
         var s3 = RunningMinio.connect(node.s3Url(), ROOT)) {
@@ -245,6 +244,7 @@ class MinioInvocationIT {
       assertThat(node.outputLines())
           .contains("ignored: MINIO_UPDATE")
           .noneMatch(line -> line.contains("secret-key") || line.contains("KINTSUGI_TOKEN="));
+      assertRootSecretEndsNoRetention(node, s3);
       assertThat(cli(node, "cluster-key", "rotate").code()).isZero();
       var newKey = work.resolve("data2/kintsugi_store/cluster.key.new");
       assertThat(cli(node, "cluster-key", "confirm", newKey.toString()).code()).isZero();
@@ -253,14 +253,72 @@ class MinioInvocationIT {
     }
 
     Files.move(work.resolve("data1"), work.resolve("lost"));
-    try (var node = start(variables, "data1", "data3", "data2");
-        var s3 = RunningMinio.connect(node.s3Url(), ROOT)) {
+    assertOtherVolumesNeedTheRootPassword();
+    var refused = runServer("data1 data3 data2", "MINIO_ROOT_PASSWORD=another-password");
+    assertThat(refused.output()).contains("MINIO_ROOT_PASSWORD_OLD");
+    assertThat(work.resolve("data1")).doesNotExist();
+
+    // The root user's new password is the secret of another name.
+    var changed =
+        List.of(
+            "MINIO_ROOT_USER=renamed",
+            "MINIO_ROOT_PASSWORD=" + secretOf("renamed"),
+            "MINIO_ROOT_PASSWORD_OLD_FILE=" + secret);
+    var token = "Authorization: Bearer renamed:" + secretOf("renamed");
+    try (var node = start(changed, "data1", "data3", "data2");
+        var s3 = RunningMinio.connect(node.s3Url(), "renamed")) {
+      assertThat(extract(Map.of("MINIO_ROOT_PASSWORD", secretOf(ROOT))).err())
+          .contains("does not open");
       assertThat(s3.get("from-mkdir", "large")).isEqualTo(body);
       assertThat(status(node.s3Url() + "/site/page")).isEqualTo("403");
       var replace = node.httpUrl() + "/api/v1/origins/disk-1/replace";
       assertThat(status(replace, "-XPOST", "-H", token)).startsWith("20");
       assertThat(status(node.httpUrl() + "/api/v1/origins/disk-4", "-H", token)).isEqualTo("404");
     }
+  }
+
+  private void assertRootSecretEndsNoRetention(RunningNode node, NodeS3Client s3) {
+    assertThat(cli(node, "buckets", "set", "private", "--soft-delete", "7d").code()).isZero();
+    assertThat(cli(node, "buckets", "set", "private", "--soft-delete", "8d").code()).isZero();
+    s3.put("private", "page", new byte[1]);
+    var minted = cli(node, "tokens", "add", "--user", "admin").out().strip();
+    var dataDir = work.resolve("data1/kintsugi_store/node").toString();
+    for (var token : List.of(ROOT + ":" + secretOf(ROOT), minted)) {
+      for (var command :
+          List.of(
+              "buckets purge private --confirm-purge",
+              "buckets set private --soft-delete off --confirm-purge",
+              "origins remove disk-3 --force")) {
+        assertThat(cliWith(token, node, command.split(" ", -1)).err())
+            .contains("kintsugi tokens host " + dataDir);
+      }
+    }
+
+    var host = CliResult.run(Map.of(), "tokens", "host", dataDir).out().strip();
+    var purge = cliWith(host, node, "buckets", "purge", "private", "--confirm-purge");
+    assertThat(purge.code()).as(purge.err()).isZero();
+    assertThat(cliWith(host, node, "buckets", "set", "private", "--soft-delete", "1d").code())
+        .isZero();
+  }
+
+  private void assertOtherVolumesNeedTheRootPassword() throws Exception {
+    var key = Files.readString(work.resolve("lost/kintsugi_store/node/cluster.key")).strip();
+    var search = "grep -rlF -e %s -e %s data2 data3 || true".formatted(key, secretOf(ROOT));
+    assertThat(shell(search)).isEmpty();
+    assertThat(extract(Map.of()).err()).contains("encrypted with the root password");
+
+    var extracted = extract(Map.of("MINIO_ROOT_PASSWORD_FILE", work.resolve("secret").toString()));
+    assertThat(work.resolve("out/from-mkdir/large")).as(extracted.err()).exists();
+  }
+
+  private CliResult extract(Map<String, String> variables) {
+    return CliResult.run(
+        variables,
+        "extract",
+        work.resolve("data2/kintsugi_store/disk-2").toString(),
+        work.resolve("data3/kintsugi_store/disk-3").toString(),
+        "--key-file=" + work.resolve("data3/kintsugi_store/cluster.key"),
+        "--to=" + work.resolve("out"));
   }
 
   @Test
@@ -298,7 +356,10 @@ class MinioInvocationIT {
   }
 
   private static CliResult cli(RunningNode node, String... arguments) {
-    var token = ROOT + ":" + secretOf(ROOT);
+    return cliWith(ROOT + ":" + secretOf(ROOT), node, arguments);
+  }
+
+  private static CliResult cliWith(String token, RunningNode node, String... arguments) {
     return CliResult.run(
         Map.of("KINTSUGI_URL", node.httpUrl(), "KINTSUGI_TOKEN", token), arguments);
   }

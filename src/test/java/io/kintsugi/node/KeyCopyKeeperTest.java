@@ -1,5 +1,6 @@
 package io.kintsugi.node;
 
+import io.kintsugi.common.config.RootPasswords;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.core.format.ClusterKey;
@@ -28,7 +29,7 @@ class KeyCopyKeeperTest {
 
   @Test
   void copyHasTheNewKeyBeforeTheConfirmationAndOnlyThatAfterIt() {
-    var copy = new ClusterKeyCopy(work);
+    var copy = copyIn(work, "password");
     var keeper = new KeyCopyKeeper(List.of(copy), keys);
     keys.addClusterKey(newKey);
 
@@ -42,10 +43,55 @@ class KeyCopyKeeperTest {
     assertThat(copy.read()).containsExactly(newKey);
   }
 
+  private static ClusterKeyCopy copyIn(Path directory, String... passwords) {
+    return new ClusterKeyCopy(directory, new RootPasswords(List.of(passwords), 10));
+  }
+
+  @Test
+  void plainCopiesOfAnEarlierReleaseAreWrappedAndOverwritten() throws IOException {
+    Files.writeString(work.resolve("cluster.key"), oldKey.revealHex() + "\n");
+    Files.writeString(work.resolve("cluster.key.new.draft"), oldKey.revealHex());
+    Files.writeString(work.resolve("cluster.key.other"), newKey.revealHex());
+    keys.offer(first, true);
+
+    try (var oldBlocks = Files.newInputStream(work.resolve("cluster.key"))) {
+      new KeyCopyKeeper(List.of(copyIn(work, "password")), keys).renew();
+      assertThat(oldBlocks.readAllBytes()).containsOnly(0);
+    }
+
+    assertThat(copyIn(work).read()).isEmpty();
+    assertThat(copyIn(work, "wrong").read()).isEmpty();
+    assertThat(copyIn(work, "password").read()).containsExactly(oldKey, newKey);
+  }
+
+  @Test
+  void changedPasswordRewrapsTheCopiesWithoutThePreviousOne() {
+    keys.addClusterKey(newKey);
+    keys.offer(pending, true);
+    new KeyCopyKeeper(List.of(copyIn(work, "previous")), keys).renew();
+
+    new KeyCopyKeeper(List.of(copyIn(work, "present")), keys).renew();
+
+    assertThat(copyIn(work, "previous").read()).isEmpty();
+    assertThat(copyIn(work, "present").read()).containsExactly(oldKey, newKey);
+  }
+
+  @Test
+  void copyOfAnotherStoreWithAnotherPasswordIsKept() throws IOException {
+    var foreign = new RootPasswords(List.of("theirs"), 10).wrap(newKey);
+    Files.writeString(work.resolve("cluster.key"), foreign.encode());
+    keys.offer(first, true);
+
+    new KeyCopyKeeper(List.of(copyIn(work, "ours")), keys).renew();
+
+    assertThat(copyIn(work, "ours").read()).containsExactly(oldKey);
+    assertThat(copyIn(work, "theirs").read()).containsExactly(newKey);
+  }
+
   @Test
   void missingVolumeIsNotCreatedAndGetsItsCopyWhenItReturns() throws IOException {
-    var away = new ClusterKeyCopy(work.resolve("away"));
-    var present = new ClusterKeyCopy(work);
+    var away = copyIn(work.resolve("away"), "password");
+    var present = copyIn(work, "password");
     var keeper = new KeyCopyKeeper(List.of(away, present), keys);
     keys.offer(first, true);
 
@@ -60,7 +106,7 @@ class KeyCopyKeeperTest {
 
   @Test
   void keyThatTheStoreNeverHadIsKept() throws IOException {
-    var copy = new ClusterKeyCopy(work);
+    var copy = copyIn(work, "password");
     Files.writeString(work.resolve("cluster.key"), newKey.revealHex());
     keys.offer(first, true);
 
@@ -74,7 +120,7 @@ class KeyCopyKeeperTest {
     Files.writeString(work.resolve("cluster.key"), newKey.revealHex());
     keys.offer(first, true);
 
-    new KeyCopyKeeper(List.of(new ClusterKeyCopy(work)), keys)
+    new KeyCopyKeeper(List.of(copyIn(work, "password")), keys)
         .catchUp(() -> List.of(confirmed, first));
 
     assertThat(keys.sealed()).isEqualTo(confirmed);

@@ -39,15 +39,16 @@ public final class RecoverOptions extends ServeOptions {
   public NodeConfig resolve(Map<String, String> env) {
     var effective = new HashMap<>(env);
     if (keyFile != null) {
-      var key = SecretFile.read(keyFile).strip();
-      if (!key.matches("\\p{XDigit}{64}")) {
+      try {
+        var key = RootPasswords.parseKey(SecretFile.read(keyFile).strip(), env);
+        effective.put("KINTSUGI_CLUSTER_KEY", key.revealHex());
+      } catch (IllegalArgumentException e) {
         throw new StartupException(
-            keyFile
-                + " is not a cluster key, which has 64 hexadecimal digits. Use a copy of the file"
-                + " cluster.key from the old data directory.");
+            "%s %s. Use a copy of the file cluster.key from the old data directory."
+                .formatted(keyFile, e.getMessage()),
+            e);
       }
       effective.remove("KINTSUGI_CLUSTER_KEY_FILE");
-      effective.put("KINTSUGI_CLUSTER_KEY", key);
     }
     return super.resolve(effective);
   }

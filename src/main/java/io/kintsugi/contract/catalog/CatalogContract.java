@@ -176,6 +176,8 @@ public final class CatalogContract {
       ONE_PER_LAYOUT,
       /// One bucket for all whose data takes space in the same way, with the usage of them all.
       TOTALS,
+      /// Those with soft delete, retained versions or Object Lock, including the deleted ones.
+      RETAINING,
       /// Those with a policy, or with an ACL that names others than the owner.
       SHARED
     }
@@ -280,7 +282,13 @@ public final class CatalogContract {
 
   /// A new period of soft delete, or 0 for none. Unless it is confirmed, a shorter one fails with
   /// CONFLICT while versions are retained.
-  public record SoftDeleteChange(long seconds, boolean confirmed) {}
+  ///
+  /// @param shorteningRefusal if set, any shorter period fails with FORBIDDEN and this reason
+  public record SoftDeleteChange(long seconds, boolean confirmed, @Nullable String shorteningRefusal) {
+    public SoftDeleteChange(long seconds, boolean confirmed) {
+      this(seconds, confirmed, null);
+    }
+  }
 
   /// New limits for a [BucketQuota], which may be below the usage. Null keeps a limit, and
   /// [#NO_LIMIT] removes it.

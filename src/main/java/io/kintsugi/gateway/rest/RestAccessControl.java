@@ -1,5 +1,7 @@
 package io.kintsugi.gateway.rest;
 
+import io.kintsugi.gateway.rest.support.RestRoute;
+import io.kintsugi.gateway.rest.support.RetentionGuard;
 import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
@@ -202,6 +204,15 @@ public final class RestAccessControl {
   /// Checks the permission again during a long call, without counting against the rate limit.
   public void requirePermission(Principal principal, ApiOperation operation) {
     AccessPolicy.require(principal, ((PermissionRequired) rule(operation)).permission());
+  }
+
+  /// Runs the handler of an authorized request, unless [RetentionGuard] refuses it.
+  public Future<RestResponse> invoke(ApiOperation operation, RestRoute route, RestRequest request) {
+    return isAudited(operation)
+        ? new RetentionGuard(env.bus())
+            .check(operation.id(), request)
+            .compose(_ -> route.handler().apply(request))
+        : route.handler().apply(request);
   }
 
   boolean isAudited(ApiOperation operation) {

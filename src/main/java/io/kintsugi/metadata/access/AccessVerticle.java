@@ -1,5 +1,10 @@
 package io.kintsugi.metadata.access;
 
+import io.kintsugi.contract.access.ProvenanceContract.Provenance;
+import io.kintsugi.contract.access.ProvenanceContract;
+import io.kintsugi.common.authorization.HostTokenFiles;
+import io.kintsugi.common.config.CommandText;
+import java.util.function.Supplier;
 import io.kintsugi.common.encryption.SealedRecords;
 import io.kintsugi.common.job.ClockGuard;
 import io.kintsugi.common.job.IdlePacer;
@@ -45,13 +50,17 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
   /// @param keyFile holds the cluster key, which encrypts S3 secrets
   /// @param serving false in development mode, which issues no initial credentials
   /// @param s3AccessKey that of the configured S3 key, or empty if there is none
+  /// @param s3Secret that of the configured S3 key, unless it is in `s3SecretFile`
   /// @param adminToken a token of the built-in user, which is never stored
   /// @param adminLogin another such token, whose form `USER:PASSWORD` also signs in as a password
   public record Settings(
       PgConnectionConfig database,
+      Path dataDir,
       Path keyFile,
       boolean serving,
       String s3AccessKey,
+      @Nullable Secret s3Secret,
+      @Nullable Path s3SecretFile,
       @Nullable Secret adminToken,
       @Nullable Secret adminLogin,
       @Nullable OidcSettings oidc) {}
@@ -99,13 +108,19 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
     boolean serving = settings().serving();
     boolean needsS3Key = serving && settings().s3AccessKey().isEmpty();
     var index = new CredentialIndex(env, credentials);
-    var resolver = new CredentialResolver(credentials, identities, index, issuer, fencedAccess);
+    var hostTokens =
+        new HostTokenResolver(vertx, env.clock(), new HostTokenFiles(settings().dataDir()));
+    var resolver =
+        new CredentialResolver(credentials, identities, index, issuer, fencedAccess, hostTokens);
     resolver.setConfiguredTokens(settings().adminToken(), settings().adminLogin());
     var revocations = new TemporaryKeyRevocations(env, db);
 
     var sessionCodec = new BrowserSessionCodec(keys, env.clock());
     var passwords = new PasswordRepository(db, keys, issuer);
-    var lineage = new CredentialLineage(db, passwords, sessionCodec, revocations);
+    var provenance =
+        new CredentialProvenance(db, passwords, sessionCodec, new S3SecretMatcher(vertx, keys));
+    provenance.configure(settings());
+    var lineage = new CredentialLineage(db, passwords, sessionCodec, revocations, provenance);
     var keyWriter = new KeyWriter(db, issuer, passwords, lineage);
     var handler =
         new AccessRequestHandler(
@@ -124,6 +139,7 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
         .compose(_ -> resolver.copyInitialToken())
         .compose(_ -> index.refresh())
         .compose(_ -> sessions.copyEnded())
+        .compose(_ -> handleProvenance(env, provenance, fencedAccess))
         .compose(_ -> {
           bus.handle(AccessContract.FIND_TOKEN, resolver::findToken);
           bus.handle(AccessContract.COUNT_TOKEN_REQUEST, rateLimiter::count);
@@ -226,6 +242,7 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
           onReload(next -> {
             resolver.setConfiguredTokens(next.adminToken(), next.adminLogin());
             issuer.setConfiguredKey(next.s3AccessKey());
+            provenance.configure(next);
             return Future.succeededFuture();
           });
           new PeriodicJob(
@@ -237,6 +254,26 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
               .start();
           return bus.registered();
         });
+  }
+
+  private Future<?> handleProvenance(
+      RuntimeEnvironment env, CredentialProvenance provenance, FencedAccess fencedAccess) {
+    var command = "kintsugi tokens host " + CommandText.quote(settings().dataDir().toString());
+    env.bus()
+        .handle(
+            ProvenanceContract.GET_PROVENANCE,
+            caller ->
+                provenance
+                    .isIndependent(caller)
+                    .map(independent -> new Provenance(independent, env.node(), command)));
+    // After a failure they are still judged by the configuration, and the next start marks them.
+    Supplier<Future<?>> mark =
+        () ->
+            fencedAccess.isFenced()
+                ? Future.succeededFuture()
+                : provenance.markEarlierCredentials().otherwiseEmpty();
+    env.bus().subscribe(CatalogJournalContract.FENCE_CHANGED, _ -> mark.get());
+    return mark.get();
   }
 
   /// A start that changes nothing does not wait for the journal.

@@ -165,7 +165,11 @@ final class CredentialIssuer {
 
   /// A release that would ignore the policy of a key cannot decrypt its secret.
   private static String purpose(Credential credential) {
-    return (credential.policy() == null ? "s3-key/" : "narrowed-s3-key/") + credential.id();
+    return purpose(credential.id(), credential.policy() != null);
+  }
+
+  static String purpose(String accessKey, boolean hasPolicy) {
+    return (hasPolicy ? "narrowed-s3-key/" : "s3-key/") + accessKey;
   }
 
   private String randomText(String alphabet, int length) {

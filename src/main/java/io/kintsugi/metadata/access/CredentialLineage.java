@@ -31,7 +31,8 @@ record CredentialLineage(
     FeatureDatabase db,
     PasswordRepository passwords,
     BrowserSessionCodec sessions,
-    TemporaryKeyRevocations revocations) {
+    TemporaryKeyRevocations revocations,
+    CredentialProvenance provenance) {
   private static final Logger LOG = LoggerFactory.getLogger(CredentialLineage.class);
 
   /// A row of 1.0.0-rc.2 has no lineage. It is listed if the user `$2` could have made it.
@@ -52,7 +53,9 @@ record CredentialLineage(
   Future<?> record(IdentityTransaction tx, List<String> ids, @Nullable Creator creator) {
     return creator == null
         ? Future.succeededFuture()
-        : chainOf(tx, creator)
+        : (ids.stream().anyMatch(CredentialIssuer::isTokenId)
+                ? markedChainOf(tx, creator)
+                : chainOf(tx, creator))
             .compose(chain ->
                 tx.query(
                     "UPDATE credential SET lineage = ARRAY(SELECT unnest(lineage) EXCEPT SELECT unnest($2::text[])) || $2 WHERE id = ANY ($1)",
@@ -66,8 +69,12 @@ record CredentialLineage(
     return IdentityTransaction.run(
         db,
         tx ->
-            (creator == null ? Future.succeededFuture(List.<String>of()) : chainOf(tx, creator))
+            (creator == null ? Future.succeededFuture(List.<String>of()) : markedChainOf(tx, creator))
                 .compose(chain -> passwords.set(tx, user, hash, chain)));
+  }
+
+  private Future<List<String>> markedChainOf(IdentityTransaction tx, Creator creator) {
+    return chainOf(tx, creator).compose(chain -> provenance.mark(tx, creator, chain));
   }
 
   /// Revocations take the same lock as this transaction, so each either precedes this or sees its

@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.access;
 
+import io.kintsugi.contract.access.ProvenanceContract;
 import io.kintsugi.common.authorization.RefusedCredential;
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.contract.access.AccessContract.FindS3Key;
@@ -33,22 +34,26 @@ final class CredentialResolver {
   private final CredentialIndex index;
   private final CredentialIssuer issuer;
   private final FencedAccess fencedAccess;
+  private final HostTokenResolver hostTokens;
   private final KeyedSerialExecutor copies = new KeyedSerialExecutor();
   private Optional<StoredCredential> initialToken = Optional.empty();
   private List<String> configuredTokenHashes = List.of();
   private @Nullable String configuredLoginName;
+  private @Nullable String configuredLoginHash;
 
   CredentialResolver(
       CredentialRepository repository,
       IdentityRepository identities,
       CredentialIndex index,
       CredentialIssuer issuer,
-      FencedAccess fencedAccess) {
+      FencedAccess fencedAccess,
+      HostTokenResolver hostTokens) {
     this.repository = repository;
     this.identities = identities;
     this.index = index;
     this.issuer = issuer;
     this.fencedAccess = fencedAccess;
+    this.hostTokens = hostTokens;
   }
 
   void setConfiguredTokens(@Nullable Secret token, @Nullable Secret login) {
@@ -57,6 +62,7 @@ final class CredentialResolver {
             .map(secret -> Digests.sha256Hex(secret.reveal()))
             .toList();
     configuredLoginName = login == null ? null : login.reveal().split(":", 2)[0];
+    configuredLoginHash = login == null ? null : Digests.sha256Hex(login.reveal());
   }
 
   /// Returns the token that a user and password stand for, if they are the configured login.
@@ -95,7 +101,11 @@ final class CredentialResolver {
 
   Future<Principal> findToken(FindToken request) {
     if (isConfigured(request)) {
-      return Future.succeededFuture(Principal.administrator("configured"));
+      return Future.succeededFuture(
+          Principal.administrator(
+              request.sha256().equals(configuredLoginHash)
+                  ? ProvenanceContract.CONFIGURED_LOGIN_ID
+                  : CredentialProvenance.CONFIGURED_TOKEN_ID));
     }
     var temporary = fencedAccess.findTemporaryToken(request.sha256());
     if (temporary.isPresent()) {
@@ -108,7 +118,14 @@ final class CredentialResolver {
     }
     return lookup
         .compose(found -> toPrincipal(found.orElseThrow(CredentialResolver::unknown)))
-        .map(fencedAccess::restrictStoredToken);
+        .map(fencedAccess::restrictStoredToken)
+        .recover(cause ->
+            hostTokens
+                .find(request.sha256())
+                .compose(host ->
+                    host.isPresent()
+                        ? Future.succeededFuture(host.get())
+                        : Future.failedFuture(cause)));
   }
 
   Future<S3Key> findS3Key(FindS3Key request) {

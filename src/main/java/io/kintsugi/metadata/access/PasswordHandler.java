@@ -72,7 +72,7 @@ final class PasswordHandler {
   private Future<SignedIn> openSession(PasswordLogin login) {
     var token = tokens.findConfiguredLogin(login.user(), login.password()).orElse(null);
     if (token == null) {
-      return check(login).map(found -> open(login, found.principal(), found.password().id()));
+      return verify(login).map(found -> open(login, found.principal(), found.password().id()));
     }
     var session = sessions.issue(new OpenBrowserSession(login.sessionId(), token.sha256()));
     return tokens.findToken(token).map(principal -> new SignedIn(principal, session));
@@ -82,7 +82,7 @@ final class PasswordHandler {
     var login = request.login();
     PasswordHash.requireValid("new_password", request.newPassword());
     return queue
-        .submit(login.client(), login.user(), () -> check(login))
+        .submit(login.client(), login.user(), () -> verify(login))
         .compose(verified ->
             store(
                     request.newPassword(),
@@ -125,6 +125,15 @@ final class PasswordHandler {
   private <T> Future<T> announce(Future<T> change) {
     return change.onSuccess(
         _ -> bus.publish(AccessContract.CREDENTIALS_CHANGED, new CredentialsChanged()));
+  }
+
+  private Future<Verified> verify(PasswordLogin login) {
+    return check(login)
+        .compose(found ->
+            lineage
+                .provenance()
+                .onPasswordVerified(found.principal(), found.password(), login.password())
+                .map(found));
   }
 
   /// Does the same work whether or not the user exists and has a password.

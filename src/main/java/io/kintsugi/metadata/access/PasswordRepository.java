@@ -135,7 +135,7 @@ record PasswordRepository(FeatureDatabase db, KeyRing keys, CredentialIssuer iss
     return SecretCipher.wrap(keys, PURPOSE + user, hash.getBytes(UTF_8));
   }
 
-  private Optional<StoredPassword> first(RowSet<Row> rows) {
+  Optional<StoredPassword> first(RowSet<Row> rows) {
     return rows.stream()
         .findFirst()
         .map(row -> {

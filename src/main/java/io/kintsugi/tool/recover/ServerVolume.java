@@ -1,5 +1,6 @@
 package io.kintsugi.tool.recover;
 
+import io.kintsugi.common.config.RootPasswords;
 import io.kintsugi.common.config.StartupException;
 import io.kintsugi.common.filesystem.MountCheck;
 import io.kintsugi.common.filesystem.OwnerOnlyFiles;
@@ -69,8 +70,13 @@ record ServerVolume(Path root, Claim claim) {
     return store().resolve("recovering");
   }
 
-  ClusterKeyCopy keyCopy() {
-    return new ClusterKeyCopy(store());
+  ClusterKeyCopy keyCopy(RootPasswords passwords) {
+    return new ClusterKeyCopy(store(), passwords);
+  }
+
+  /// Returns the keys of the data directory, which are plain.
+  ClusterKeyCopy dataDirKeys(RootPasswords passwords) {
+    return new ClusterKeyCopy(dataDir(), passwords);
   }
 
   /// Returns when a node last started on this volume's data directory, or 0.

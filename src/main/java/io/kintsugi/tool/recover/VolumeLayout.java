@@ -1,5 +1,8 @@
 package io.kintsugi.tool.recover;
 
+import java.io.PrintStream;
+import java.io.IOException;
+import io.kintsugi.common.config.RootPasswords;
 import io.kintsugi.common.config.StartupException;
 import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.KeyRing;
@@ -25,16 +28,18 @@ import org.jspecify.annotations.Nullable;
 /// @param originIds one for each volume
 /// @param home the volume that has the data directory, or gets it
 /// @param copiedKey the store's cluster key as the volumes have it, or null if they do not
+/// @param ring the newest on the volumes, or null if they have none
 record VolumeLayout(
     List<ServerVolume> volumes,
     List<String> originIds,
     ServerVolume home,
-    @Nullable ClusterKey copiedKey) {
+    @Nullable ClusterKey copiedKey,
+    @Nullable SealedKeyRing ring) {
 
   /// Reads the volumes and changes nothing. Throws [StartupException] unless they are one store.
-  static VolumeLayout plan(List<Path> roots, @Nullable ClusterKey suppliedKey) {
+  static VolumeLayout plan(List<Path> roots, @Nullable ClusterKey suppliedKey, RootPasswords passwords) {
     var volumes = roots.stream().map(ServerVolume::examine).toList();
-    var copied = volumes.stream().flatMap(volume -> volume.keyCopy().read().stream()).toList();
+    var copied = volumes.stream().flatMap(volume -> volume.keyCopy(passwords).read().stream()).toList();
     // Without a key, the markers are read but not verified.
     var keys = KeyRing.of(ClusterKey.generate(new SecureRandom()));
     Stream.concat(copied.stream(), Stream.ofNullable(suppliedKey)).forEach(keys::addClusterKey);
@@ -54,7 +59,46 @@ record VolumeLayout(
         VolumeIdAssignment.decide(
             volumes.stream().map(ServerVolume::claim).toList(), removed.orElse(Set.of()));
     requireDistinct(volumes, ids, survey);
-    return new VolumeLayout(volumes, ids, chooseHome(volumes), chooseKey(copied, survey));
+    var ring = findNewestRing(survey);
+    var layout = new VolumeLayout(volumes, ids, chooseHome(volumes), chooseKey(copied, ring), ring);
+    if (suppliedKey == null) {
+      layout.requireUnlockedKey(passwords);
+    }
+    return layout;
+  }
+
+  /// The data directory has the key without a password, unless it is lost or missed a rotation.
+  private void requireUnlockedKey(RootPasswords passwords) {
+    if (ring != null
+        && copiedKey == null
+        && chooseKey(home.dataDirKeys(passwords).read(), ring) == null
+        && volumes.stream().anyMatch(volume -> volume.keyCopy(passwords).hasLockedKeyOf(ring))) {
+      throw new StartupException(
+          ("Cannot start: the data directory is missing or outdated, and the copies of the cluster"
+                  + " key on the volumes are encrypted with another root password. Set %s to the"
+                  + " previous password for one start, or supply the key with"
+                  + " KINTSUGI_CLUSTER_KEY_FILE.")
+              .formatted(RootPasswords.PREVIOUS_VARIABLE));
+    }
+  }
+
+  /// Removes the plain keys of the data directories that are no longer used, except for one that
+  /// may exist nowhere else.
+  void removeOutdatedKeys(@Nullable ClusterKey suppliedKey, RootPasswords passwords, PrintStream err) {
+    var inUse = new ArrayList<>(home.dataDirKeys(passwords).read());
+    Stream.ofNullable(suppliedKey).forEach(inUse::add);
+    var former = ring == null ? List.<Integer>of() : ring.formerKeyIds();
+    for (var volume : volumes) {
+      try {
+        if (!volume.equals(home)) {
+          volume
+              .dataDirKeys(passwords)
+              .remove(key -> inUse.contains(key) || former.contains(key.keyId()));
+        }
+      } catch (IOException e) {
+        err.printf("kintsugi: warning: cannot remove the cluster key from %s: %s%n", volume.dataDir(), e);
+      }
+    }
   }
 
   private static void requireDistinct(
@@ -82,20 +126,23 @@ record VolumeLayout(
 
   /// Volumes that were away during a rotation have an old key, so the newest ring decides. While a
   /// rotation waits for its confirmation, the old key is still the store's.
-  private static @Nullable ClusterKey chooseKey(List<ClusterKey> copied, DiskSurvey survey) {
-    Optional<SealedKeyRing> newest =
-        survey.disks().stream()
-            .map(Disk::marker)
-            .filter(Objects::nonNull)
-            .map(OriginMarker::keyRing)
-            .filter(Objects::nonNull)
-            .max(Comparator.comparingInt(SealedKeyRing::version));
-    if (newest.isEmpty()) {
+  private static @Nullable ClusterKey chooseKey(List<ClusterKey> copied, @Nullable SealedKeyRing newest) {
+    if (newest == null) {
       return copied.isEmpty() ? null : copied.getFirst();
     }
-    return newest.get().keyIds().stream()
+    return newest.keyIds().stream()
         .flatMap(id -> copied.stream().filter(key -> key.keyId() == id))
         .findFirst()
+        .orElse(null);
+  }
+
+  private static @Nullable SealedKeyRing findNewestRing(DiskSurvey survey) {
+    return survey.disks().stream()
+        .map(Disk::marker)
+        .filter(Objects::nonNull)
+        .map(OriginMarker::keyRing)
+        .filter(Objects::nonNull)
+        .max(Comparator.comparingInt(SealedKeyRing::version))
         .orElse(null);
   }
 

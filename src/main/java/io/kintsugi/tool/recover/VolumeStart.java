@@ -1,5 +1,6 @@
 package io.kintsugi.tool.recover;
 
+import io.kintsugi.common.config.RootPasswords;
 import io.kintsugi.common.config.CommandText;
 import io.kintsugi.common.config.NodeCommands;
 import io.kintsugi.common.config.NodeConfig;
@@ -57,7 +58,8 @@ public record VolumeStart(
     var arguments = CommandLine.populateCommand(new Arguments(), args);
     var roots = arguments.volumes.stream().map(root -> root.toAbsolutePath().normalize()).toList();
     var suppliedKey = SuppliedSecrets.resolve(env).clusterKey();
-    var layout = VolumeLayout.plan(roots, suppliedKey);
+    var passwords = RootPasswords.fromEnvironment(env);
+    var layout = VolumeLayout.plan(roots, suppliedKey, passwords);
     var serveArguments = concat(arguments.serveOptions, layout.toArguments(_ -> true));
     var config = resolve(serveArguments, env);
     DataDirectoryLock.requireOwnerIfRoot(config.dataDir(), System.getProperty("user.name"));
@@ -69,10 +71,16 @@ public record VolumeStart(
           "The data directory is missing or incomplete, so it is recovered from the volumes.");
       recover(layout, config, arguments.serveOptions, env, out, err);
     }
+    layout.removeOutdatedKeys(suppliedKey, passwords, err);
+    // A copy that is no longer needed must still follow the password.
     var keyCopies =
-        roots.size() > 1 && suppliedKey == null
-            ? layout.volumes().stream().map(ServerVolume::keyCopy).toList()
-            : List.<ClusterKeyCopy>of();
+        layout.volumes().stream()
+            .map(volume -> volume.keyCopy(passwords))
+            .filter(copy -> (roots.size() > 1 && suppliedKey == null) || copy.exists())
+            .toList();
+    if (!keyCopies.isEmpty()) {
+      var _ = passwords.prepareWrapping();
+    }
     return new VolumeStart(serveArguments, keyCopies, arguments.translatedFiles);
   }
 

@@ -1,5 +1,11 @@
 package io.kintsugi.gateway.rest;
 
+import io.kintsugi.contract.catalog.CatalogContract.BucketList;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.access.ProvenanceContract.Provenance;
+import io.kintsugi.contract.access.ProvenanceContract;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.ParameterizedTest;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -91,6 +97,50 @@ class RestAccessControlTest extends RestFixture {
       assertThat(response.status()).as(value).isEqualTo(401);
       assertThat(response.header("WWW-Authenticate")).isEqualTo("Bearer");
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          always    | POST   | /api/v1/buckets/b-1/purge                        | {"confirm_purge":true}
+          always    | POST   | /api/v1/replication/kept/discard                 | {"bucket":"b-1"}
+          always    | POST   | /admin/catalog/rebuild                           | {"from_empty":true}
+          always    | POST   | /api/v1/cluster/found                            | {"force":true}
+          retaining | POST   | /api/v1/origins                                  | {"id":"d","origin_type":"local","path":"/d"}
+          retaining | PATCH  | /api/v1/origins/d                                | {"path":"/e"}
+          retaining | POST   | /api/v1/origins/d/drain                          | {}
+          retaining | POST   | /api/v1/origins/d/mark-lost                      |
+          retaining | POST   | /api/v1/origins/d/replace?accept_risk=data-loss  |
+          retaining | DELETE | /api/v1/origins/d?force=true                     |
+          retaining | DELETE | /api/v1/nodes/n                                  |
+          retaining | POST   | /api/v1/replication/promote                      | {}
+          retaining | POST   | /api/v1/replication/demote                       |
+          retaining | POST   | /api/v1/replication/stop                         |
+          retaining | POST   | /admin/policy/retention/clock/confirm            |
+          retaining | POST   | /admin/restore                                   | {}
+          retaining | POST   | /api/v1/gc/run                                   | {"release_orphans":true}
+          never     | POST   | /api/v1/gc/run                                   | {}
+          never     | POST   | /admin/catalog/rebuild                           | {}
+          never     | POST   | /api/v1/origins/d/replace                        |
+          """)
+  void secretOfAnS3KeyEndsNoRetention(String refused, String method, String path, String body) {
+    var caller = header("root" + Digests.sha256Hex(path + body), Permission.ADMIN);
+    stubs.respondWith(ProvenanceContract.GET_PROVENANCE, new Provenance(false, "n", "the command"));
+    var response = client.call(method, path, body, caller);
+    assertThat(response.status() == 403).isEqualTo(!refused.equals("never"));
+    if (response.status() == 403) {
+      assertThat(response.json().getString("message")).contains("'the command'");
+      assertThat(audit).last().extracting(AuditEntry::outcome).isEqualTo("FORBIDDEN");
+    }
+
+    stubs.respondWith(CatalogContract.LIST_BUCKETS, new BucketList(List.of(), Map.of()));
+    assertThat(client.call(method, path, body, caller).status() == 403)
+        .isEqualTo(refused.equals("always"));
+
+    stubs.reset();
+    assertThat(client.call(method, path, body, caller).status()).isNotEqualTo(403);
   }
 
   @Test

@@ -1,5 +1,7 @@
 package io.kintsugi.gateway.rest;
 
+import io.kintsugi.contract.access.ProvenanceContract.Provenance;
+import io.kintsugi.contract.access.ProvenanceContract;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
@@ -202,6 +204,7 @@ public final class RestBusStubs {
   public RestBusStubs(MessageBus bus) {
     this.bus = bus;
     bus.handle(AccessContract.COUNT_TOKEN_REQUEST, rateLimiter::count);
+    stub(ProvenanceContract.GET_PROVENANCE, _ -> new Provenance(true, "node-1", "command"));
     stubSystem();
     stubScans();
     stubHeals();

@@ -1,5 +1,8 @@
 package io.kintsugi.metadata.access;
 
+import java.nio.file.attribute.FileTime;
+import io.kintsugi.common.authorization.HostTokenFiles;
+import io.kintsugi.contract.access.ProvenanceContract;
 import static io.kintsugi.contract.access.CredentialKind.S3_KEY;
 import static io.kintsugi.contract.access.CredentialKind.TOKEN;
 import static io.kintsugi.contract.access.Permission.ADMIN;
@@ -504,6 +507,83 @@ class AccessVerticleIT {
     var temporary = issueTemporary("alice");
     client.request(LoginContract.REVOKE_TEMPORARY_KEYS, new RevokeTemporaryKeys(null, "alice"));
     assertThat(opens(temporary)).isFalse();
+  }
+
+  @Test
+  void whatTheSecretOfAKeyObtainsIsNeverIndependent() {
+    var operator = new Creator("admin", "configured", null);
+    putUser("app", "secret-of-app");
+    var app = signIn("app", "secret-of-app");
+    var token = new Creator("app", createWith(app, TOKEN), null);
+    createUser("ann", Permission.ADMIN);
+    setPassword("ann", "chosen-by-the-thief", token);
+    changePassword("ann", "chosen-by-the-thief", "changed-by-the-thief");
+    var thief = signIn("ann", "changed-by-the-thief");
+    var child = new Creator("ann", createWith(thief, TOKEN), null);
+    remove(S3_KEY, "app");
+    assertThat(List.of(app, token, thief, child)).noneMatch(this::isIndependent);
+
+    setPassword("ann", "chosen-by-the-operator", operator);
+    var ann = signIn("ann", "chosen-by-the-operator");
+    assertThat(List.of(operator, ann, new Creator("ann", createWith(ann, TOKEN), null)))
+        .allMatch(this::isIndependent);
+    assertThat(isIndependent(thief)).isFalse();
+  }
+
+  @Test
+  void passwordOrTokenWithTheValueOfAnS3SecretIsNotIndependent() {
+    var operator = new Creator("admin", "configured", null);
+    putUser("app", "the-same-value");
+    setPassword("admin", "the-same-value", operator);
+    changePassword("admin", "\uff54he-same-value", "another-password");
+    assertThat(isIndependent(signIn("admin", "another-password"))).isFalse();
+
+    configureToken("app:the-same-value");
+    assertThat(isIndependent(operator)).isFalse();
+    putUser("app", "replaced-by-the-thief");
+    assertThat(isIndependent(operator)).isFalse();
+  }
+
+  @Test
+  void tokensOfThePreviousReleaseAreJudgedByTheirChain() throws SQLException {
+    var operator = new Creator("admin", "configured", null);
+    var configured = new Creator("admin", createWith(operator, TOKEN), null);
+    putUser("app", "secret-of-app");
+    var fromKey = new Creator("app", createWith(signIn("app", "secret-of-app"), TOKEN), null);
+    query(database, "UPDATE access.credential SET lineage = lineage[2:] WHERE kind = 'token'");
+    var recent = new Creator("admin", createWith(operator, TOKEN), null);
+    assertThat(isIndependent(configured)).isTrue();
+    assertThat(isIndependent(fromKey)).isFalse();
+
+    putUser("root", CONFIGURED_TOKEN);
+    assertThat(isIndependent(configured)).isFalse();
+    restart();
+    configureToken("a-token-that-is-no-s3-secret");
+    assertThat(isIndependent(configured)).isFalse();
+    assertThat(isIndependent(recent)).isTrue();
+  }
+
+  @Test
+  void hostTokenIsIndependentAndEndsAfterAnHour() throws IOException {
+    Files.createFile(data.resolve("node.lock"));
+    var token = new HostTokenFiles(data).issue(Instant.now());
+    var host = findToken(token);
+    assertThat(host.permissions()).containsExactly(Permission.ADMIN);
+    var child = createWith(new Creator(host.user(), host.credentialId(), null), TOKEN);
+    assertThat(isIndependent(new Creator("admin", child, null))).isTrue();
+
+    Files.setLastModifiedTime(
+        data.resolve("host-token-" + Digests.sha256Hex(token)),
+        FileTime.from(Instant.now().minus(Duration.ofMinutes(61))));
+    assertFails(FailureCode.AUTH_ERROR, () -> findToken(token));
+  }
+
+  private boolean isIndependent(Creator caller) {
+    return client.request(ProvenanceContract.GET_PROVENANCE, caller).independent();
+  }
+
+  private void setPassword(String user, String password, Creator creator) {
+    client.request(LoginContract.SET_PASSWORD, new SetPassword(user, password, creator));
   }
 
   private void putUser(String accessKey, String secret) {
@@ -1221,7 +1301,7 @@ class AccessVerticleIT {
   private AccessVerticle.Settings settings(@Nullable String token) {
     var secret = token == null ? null : new Secret(token);
     return new AccessVerticle.Settings(
-        database, data.resolve("key"), true, configuredKey, secret, null, null);
+        database, data, data.resolve("key"), true, configuredKey, null, null, secret, null, null);
   }
 
   private InitialCredentials createInitial() {

@@ -1,5 +1,6 @@
 package io.kintsugi.tool.recover;
 
+import io.kintsugi.common.config.RootPasswords;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -30,10 +31,12 @@ class VolumeLayoutTest {
   private final SealedKeyRing pending = first.next(generations, List.of(oldKey, newKey));
   private final SealedKeyRing confirmed = pending.next(generations, List.of(newKey));
 
+  private RootPasswords passwords = new RootPasswords(List.of("present"), 10);
+
   @TempDir private Path work;
 
   private VolumeLayout plan(String... volumes) {
-    return VolumeLayout.plan(Stream.of(volumes).map(work::resolve).toList(), null);
+    return VolumeLayout.plan(Stream.of(volumes).map(work::resolve).toList(), null, passwords);
   }
 
   private Path store(String volume) throws IOException {
@@ -120,6 +123,41 @@ class VolumeLayoutTest {
 
     assertThat(plan("new", "old", "current").home().root()).hasFileName("current");
     assertThat(plan("current", "old").home().root()).hasFileName("current");
+  }
+
+  @Test
+  void previousPasswordIsNeededOnlyWithoutACurrentDataDirectory() throws IOException {
+    mark("b", "store", "disk-2", confirmed);
+    var wrapped = new RootPasswords(List.of("previous"), 10).wrap(newKey);
+    Files.writeString(store("b").resolve("cluster.key"), wrapped.encode());
+    assertThatThrownBy(() -> plan("a", "b")).hasMessageContaining("MINIO_ROOT_PASSWORD_OLD");
+    assertThat(work.resolve("a")).doesNotExist();
+
+    Files.createDirectory(store("a").resolve("node"));
+    copyKey("a", "node/cluster.key", oldKey);
+    assertThatThrownBy(() -> plan("a", "b")).hasMessageContaining("MINIO_ROOT_PASSWORD_OLD");
+
+    copyKey("a", "node/cluster.key", newKey);
+    assertThat(plan("a", "b").copiedKey()).isNull();
+
+    passwords = new RootPasswords(List.of("present", "previous"), 10);
+    assertThat(plan("empty", "b").copiedKey()).isEqualTo(newKey);
+  }
+
+  @Test
+  void outdatedDataDirectoryLosesItsPlainKeysUnlessTheyAreUnknown() throws IOException {
+    mark("current", "store", "disk-1", confirmed);
+    Files.createFile(Files.createDirectory(store("current").resolve("node")).resolve("node.lock"));
+    copyKey("current", "node/cluster.key", newKey);
+    var outdated = Files.createDirectory(store("old").resolve("node"));
+    copyKey("old", "node/cluster.key", oldKey);
+    copyKey("old", "node/cluster.key.new", newKey);
+    copyKey("old", "node/cluster.key.other", ClusterKey.generate(new SecureRandom()));
+
+    plan("old", "current").removeOutdatedKeys(null, passwords, System.err);
+
+    assertThat(outdated.toFile().list()).containsExactly("cluster.key.other");
+    assertThat(store("current").resolve("node/cluster.key")).exists();
   }
 
   @Test

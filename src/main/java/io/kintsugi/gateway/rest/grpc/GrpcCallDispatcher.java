@@ -206,7 +206,7 @@ final class GrpcCallDispatcher {
         callerOf(
             call, requireNonNull(request.principal()), request.pathParam(pathParameter(operation)));
     return access
-        .runAudited(caller, operation, () -> route.handler().apply(request))
+        .runAudited(caller, operation, () -> access.invoke(operation, route, request))
         .map(GrpcCallDispatcher::toJson);
   }
 

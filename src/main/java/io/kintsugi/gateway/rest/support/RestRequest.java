@@ -1,5 +1,8 @@
 package io.kintsugi.gateway.rest.support;
 
+import io.kintsugi.gateway.web.auth.SessionCredentials;
+import io.kintsugi.contract.access.AccessContract.BrowserSessionRef;
+import io.kintsugi.contract.access.AccessContract.Creator;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.common.authorization.AccessPolicy;
@@ -168,6 +171,19 @@ public final class RestRequest {
   /// Returns the caller, which is null only for an anonymous call of a public operation.
   public @Nullable Principal principal() {
     return principal;
+  }
+
+  /// Returns the authenticated caller, in the form in which its credential can be traced.
+  public Creator creator() {
+    var caller = requireNonNull(principal);
+    var session =
+        caller.credentialId().startsWith(Principal.PASSWORD_ID_PREFIX)
+            ? SessionCredentials.read(http())
+            : null;
+    return new Creator(
+        caller.user(),
+        caller.credentialId(),
+        session == null ? null : new BrowserSessionRef(session.sessionId(), session.cookie()));
   }
 
   /// Returns the caller's latest rights in the bucket or tree of a data route.

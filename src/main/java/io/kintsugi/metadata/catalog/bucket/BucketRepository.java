@@ -217,6 +217,12 @@ public final class BucketRepository {
           case STORED, TOTALS -> "true";
           case ONE_PER_LAYOUT ->
               "name IN (SELECT min(name) FROM bucket GROUP BY k, m, strategy, settings)";
+          case RETAINING ->
+              """
+              (soft_delete_seconds IS NOT NULL
+                OR bucket_id IN (SELECT bucket_id FROM bucket_usage WHERE retained_versions > 0)
+                OR name IN (SELECT bucket FROM bucket_document WHERE kind = 'object-lock'))
+              """;
           case SHARED ->
               """
               name IN (SELECT bucket FROM bucket_document WHERE kind = 'policy' OR (kind = 'acl'

@@ -119,10 +119,16 @@ public final class BucketValidator {
   }
 
   static void requireRetainedKept(Bucket bucket, @Nullable SoftDeleteChange change) {
+    if (change == null || change.seconds() >= bucket.softDeleteSeconds()) {
+      return;
+    }
+    if (change.shorteningRefusal() != null) {
+      throw KintsugiException.forbidden(
+          "Cannot shorten the soft delete of bucket %s. %s"
+              .formatted(bucket.name(), change.shorteningRefusal()));
+    }
     long retained = bucket.usage().retainedVersions();
-    boolean shortens =
-        change != null && !change.confirmed() && change.seconds() < bucket.softDeleteSeconds();
-    if (shortens && retained > 0) {
+    if (!change.confirmed() && retained > 0) {
       throw Risk.PURGE.refusal(
           "Cannot shorten the soft delete of bucket %s: its %s retained versions would be purged sooner."
               .formatted(bucket.name(), retained));

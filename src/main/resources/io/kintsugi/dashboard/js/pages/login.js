@@ -56,8 +56,8 @@ function ProviderLogin({ provider, inNewTab }) {
 
 const TOKEN_HELP = html`
   First time here? The node printed a token after <code>KINTSUGI_TOKEN=</code> when it first started;
-  a cluster has it in <code>client.env</code>. If it is lost, restart the node
-  with <code>KINTSUGI_ADMIN_TOKEN</code> set to a long secret of your choice.`;
+  a cluster has it in <code>client.env</code>. On the node's host,
+  <code>kintsugi tokens host DATA_DIR</code> prints one that lasts an hour.`;
 
 /** @param expiredUser the name of the user whose session has ended */
 function LoginCard({ notice, expiredUser }) {

@@ -287,7 +287,7 @@ public final class AccessResource {
                 body.has("access_key") || body.has("secret_key")
                     ? new ChosenKey(body.text("access_key"), body.text("secret_key"))
                     : null,
-                LineageFields.creatorOf(request),
+                request.creator(),
                 null));
     return create(create);
   }
@@ -325,7 +325,7 @@ public final class AccessResource {
                 readExpiry(CredentialKind.S3_KEY, body),
                 body.text("policy"),
                 null,
-                LineageFields.creatorOf(request),
+                request.creator(),
                 MAX_OWN_KEYS));
     return create(create);
   }

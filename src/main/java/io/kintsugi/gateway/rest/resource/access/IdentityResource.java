@@ -91,7 +91,7 @@ public record IdentityResource(MessageBus bus) {
                 query.text("root_user"),
                 query.isSet("dry_run"),
                 null,
-                LineageFields.creatorOf(request),
+                request.creator(),
                 null));
     return bus.request(IamImportContract.IMPORT_IAM, call)
         .map(report -> {

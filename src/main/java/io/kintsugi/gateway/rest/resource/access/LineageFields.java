@@ -15,21 +15,9 @@ import io.kintsugi.gateway.web.auth.SessionCredentials;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 
-/// Passes on who creates a credential, and reports what was obtained with a revoked one.
+/// Reports what was obtained with a revoked credential.
 final class LineageFields {
   private LineageFields() {}
-
-  static Creator creatorOf(RestRequest request) {
-    var caller = requireNonNull(request.principal());
-    var session =
-        caller.credentialId().startsWith(Principal.PASSWORD_ID_PREFIX)
-            ? SessionCredentials.read(request.http())
-            : null;
-    return new Creator(
-        caller.user(),
-        caller.credentialId(),
-        session == null ? null : new BrowserSessionRef(session.sessionId(), session.cookie()));
-  }
 
   /// Returns the response to a revocation, with the field `obtained` unless that would be empty.
   static Future<RestResponse> withObtained(MessageBus bus, JsonObject data, ListObtained source) {

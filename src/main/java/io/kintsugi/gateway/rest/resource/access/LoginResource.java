@@ -198,7 +198,7 @@ public final class LoginResource {
     return env.bus()
         .request(
             LoginContract.SET_PASSWORD,
-            new SetPassword(request.pathParam("name"), password, LineageFields.creatorOf(request)))
+            new SetPassword(request.pathParam("name"), password, request.creator()))
         .compose(status ->
             LineageFields.withObtained(
                 env.bus(),

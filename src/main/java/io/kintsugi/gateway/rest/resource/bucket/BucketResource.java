@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.rest.resource.bucket;
 
+import io.kintsugi.gateway.rest.support.RetentionGuard;
 import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
@@ -116,10 +117,18 @@ public record BucketResource(RuntimeEnvironment env) {
   }
 
   private Future<RestResponse> put(RestRequest httpRequest) {
+    return httpRequest.body(body -> body.has("soft_delete"))
+        ? new RetentionGuard(env.bus())
+            .findRefusal(httpRequest)
+            .compose(refusal -> put(httpRequest, refusal.orElse(null)))
+        : put(httpRequest, null);
+  }
+
+  private Future<RestResponse> put(RestRequest httpRequest, @Nullable String shorteningRefusal) {
     var name = httpRequest.bucket();
     var ifMatch = VersionEtags.ifMatch(httpRequest);
     var accepted = httpRequest.acceptedRisks();
-    var change = httpRequest.body(body -> readChange(name, body, ifMatch, accepted));
+    var change = httpRequest.body(body -> readChange(name, body, ifMatch, accepted, shorteningRefusal));
     return resolveAutomaticLayout(change, accepted)
         .compose(resolved -> LayoutChangeCheck.requireWritable(env.bus(), resolved, accepted))
         .compose(resolved -> env.bus().request(CatalogContract.UPDATE_BUCKET, resolved))
@@ -171,7 +180,7 @@ public record BucketResource(RuntimeEnvironment env) {
   }
 
   private static UpdateBucket readChange(
-      String name, JsonFieldReader body, @Nullable Long ifMatch, AcceptedRisks accepted) {
+      String name, JsonFieldReader body, @Nullable Long ifMatch, AcceptedRisks accepted, @Nullable String shorteningRefusal) {
     boolean automatic = body.isKeyword("layout", "auto");
     return new UpdateBucket(
         name,
@@ -187,11 +196,11 @@ public record BucketResource(RuntimeEnvironment env) {
         accepted.contains(Risk.LOWER_PROTECTION)
             ? Boolean.TRUE
             : body.flag("confirm_lower_protection"),
-        readSoftDelete(body, accepted));
+        readSoftDelete(body, accepted, shorteningRefusal));
   }
 
   private static @Nullable SoftDeleteChange readSoftDelete(
-      JsonFieldReader body, AcceptedRisks accepted) {
+      JsonFieldReader body, AcceptedRisks accepted, @Nullable String shorteningRefusal) {
     var text = body.text("soft_delete");
     if (text == null) {
       return null;
@@ -201,7 +210,7 @@ public record BucketResource(RuntimeEnvironment env) {
       body.reject("soft_delete", DurationFormat.PERIOD_HINT);
     }
     return new SoftDeleteChange(
-        seconds.orElse(0), body.isSet("confirm_purge") || accepted.contains(Risk.PURGE));
+        seconds.orElse(0), body.isSet("confirm_purge") || accepted.contains(Risk.PURGE), shorteningRefusal);
   }
 
   private static @Nullable RemoteWritesChange readRemoteWrites(@Nullable JsonFieldReader body) {

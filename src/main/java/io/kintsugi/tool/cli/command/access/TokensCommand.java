@@ -1,5 +1,12 @@
 package io.kintsugi.tool.cli.command.access;
 
+import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.support.CliException;
+import io.kintsugi.common.authorization.HostTokenFiles;
+import java.time.Instant;
+import java.nio.file.Path;
+import java.nio.file.Files;
+import java.io.IOException;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.tool.cli.command.CollectionCommand;
 import io.kintsugi.tool.cli.command.access.CredentialCommandSupport.NewCredentialOptions;
@@ -49,6 +56,27 @@ public final class TokensCommand extends CollectionCommand {
           err().println("Store the token now; it cannot be shown again.");
           println(data.path("token").asText());
         });
+  }
+
+  @Command(
+      description = {
+        "On a node's host, prints an administrator's token for that node, valid for an hour.",
+        "It needs no other credential, and may purge and shorten soft delete."
+      })
+  int host(
+      @Parameters(paramLabel = "DIR", description = "The node's data directory.") Path directory) {
+    if (!Files.exists(directory.resolve("node.lock"))) {
+      throw new CliException(
+          "USAGE",
+          "%s is not a node's data directory, or this user cannot enter it; under 'kintsugi server', that is kintsugi_store/node on one of the volumes"
+              .formatted(directory));
+    }
+    try {
+      var token = new HostTokenFiles(directory).issue(Instant.now());
+      return printMessage(AdminApiClient.object().put("token", token), token);
+    } catch (IOException e) {
+      throw CliException.fileError("FAILED", "write to", directory, e);
+    }
   }
 
   @Command(description = "Replaces the grants of a token.")

@@ -1,5 +1,7 @@
 package io.kintsugi.tool.cli.command.recovery;
 
+import io.kintsugi.core.format.WrappedClusterKey;
+import io.kintsugi.common.config.RootPasswords;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -124,13 +126,16 @@ public final class ClusterKeyCommand extends Subcommand implements Callable<Inte
     }
   }
 
-  private static String readKeyId(Path copy) {
+  private String readKeyId(Path copy) {
     var text = new String(InputFiles.readBytes(copy, MAX_FILE_BYTES), ISO_8859_1).strip();
     try {
-      return HexFormat.of().toHexDigits(ClusterKey.parse(text).keyId());
-    } catch (IllegalArgumentException _) {
-      throw new CliException(
-          "USAGE", copy + " is not a cluster key, which has 64 hexadecimal digits");
+      var key = RootPasswords.parseKey(text, root().environment());
+      if (WrappedClusterKey.parse(text).isPresent()) {
+        err().println("kintsugi: this copy is encrypted; keep today's root password with it");
+      }
+      return ClusterKey.formatId(key.keyId());
+    } catch (IllegalArgumentException e) {
+      throw new CliException("USAGE", copy + " " + e.getMessage(), e);
     }
   }
 }

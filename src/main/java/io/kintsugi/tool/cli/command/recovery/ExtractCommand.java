@@ -1,5 +1,6 @@
 package io.kintsugi.tool.cli.command.recovery;
 
+import io.kintsugi.common.config.RootPasswords;
 import io.kintsugi.contract.model.object.CustomerKey;
 import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.tool.cli.command.CommandContext;
@@ -240,12 +241,11 @@ public final class ExtractCommand extends Subcommand implements Callable<Integer
             ? root().environment().getOrDefault("KINTSUGI_CLUSTER_KEY", "")
             : new String(InputFiles.readBytes(file, MAX_KEY_FILE_BYTES), StandardCharsets.US_ASCII);
     try {
-      return file == null && hex.isBlank() ? null : ClusterKey.parse(hex.strip());
+      return file == null && hex.isBlank() ? null : RootPasswords.parseKey(hex.strip(), root().environment());
     } catch (IllegalArgumentException e) {
       throw new CliException(
           "USAGE",
-          (file == null ? "KINTSUGI_CLUSTER_KEY" : file)
-              + " is not a cluster key, which has 64 hexadecimal digits",
+          (file == null ? "KINTSUGI_CLUSTER_KEY" : file) + " " + e.getMessage(),
           e);
     }
   }

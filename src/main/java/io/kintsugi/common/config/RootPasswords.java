@@ -1,0 +1,119 @@
+package io.kintsugi.common.config;
+
+import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.WrappedClusterKey;
+import io.kintsugi.core.format.WrappedClusterKey.Derivation;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/// The root password of `kintsugi server`, which wraps the copies of the cluster key, and earlier
+/// ones, which only open them. Thread-safe; all methods block.
+///
+/// Deriving a key is slow on purpose. Derived keys are therefore kept, and all copies share a salt.
+public final class RootPasswords {
+  public static final String PREVIOUS_VARIABLE = "MINIO_ROOT_PASSWORD_OLD";
+
+  private record Input(int password, Derivation derivation) {}
+
+  private final List<String> passwords;
+  private final int iterations;
+  private final Map<Input, ClusterKey> derived = new HashMap<>();
+  private @Nullable Derivation current;
+
+  /// @param passwords the present one first
+  /// @param iterations the cost of guessing at new copies
+  public RootPasswords(List<String> passwords, int iterations) {
+    this.passwords = passwords.stream().filter(text -> !text.isEmpty()).distinct().toList();
+    this.iterations = iterations;
+  }
+
+  /// MinIO's image names a file that need not exist, so such a file is no error.
+  public static RootPasswords fromEnvironment(Map<String, String> env) {
+    var passwords = new ArrayList<String>();
+    for (var variable : List.of("MINIO_ROOT_PASSWORD", PREVIOUS_VARIABLE)) {
+      passwords.add(env.getOrDefault(variable, ""));
+      var file = Path.of(env.getOrDefault(variable + "_FILE", ""));
+      if (Files.isRegularFile(file)) {
+        passwords.add(SecretFile.read(file).strip());
+      }
+    }
+    // The token of the root user is USER:PASSWORD.
+    passwords.add(env.getOrDefault("KINTSUGI_TOKEN", "").replaceFirst("^[^:]*:?", ""));
+    return new RootPasswords(passwords, Derivation.ITERATIONS);
+  }
+
+  /// Reads the content of a key file that the user has named, plain or wrapped. The message of the
+  /// [IllegalArgumentException] continues a sentence that begins with the file's name.
+  public static ClusterKey parseKey(String text, Map<String, String> env) {
+    var wrapped = WrappedClusterKey.parse(text);
+    if (wrapped.isPresent()) {
+      var given = fromEnvironment(env);
+      var problem =
+          given.passwords.isEmpty()
+              ? "is encrypted with the root password"
+              : "does not open with the given root password";
+      return given
+          .open(wrapped.get())
+          .orElseThrow(() ->
+              new IllegalArgumentException(
+                  problem
+                      + "; set MINIO_ROOT_PASSWORD or MINIO_ROOT_PASSWORD_FILE to the one with"
+                      + " which its volume was last used"));
+    }
+    if (!text.matches("\\p{XDigit}{64}")) {
+      throw new IllegalArgumentException("is not a cluster key, which has 64 hexadecimal digits");
+    }
+    return ClusterKey.parse(text);
+  }
+
+  /// Tries each password.
+  public synchronized Optional<ClusterKey> open(WrappedClusterKey wrapped) {
+    for (int index = 0; index < passwords.size(); index++) {
+      var key = open(wrapped, index);
+      if (key.isPresent()) {
+        return key;
+      }
+    }
+    return Optional.empty();
+  }
+
+  /// Returns whether a copy is protected like a new one.
+  public synchronized boolean isUpToDate(WrappedClusterKey wrapped) {
+    return wrapped.derivation().iterations() >= iterations && open(wrapped, 0).isPresent();
+  }
+
+  public synchronized WrappedClusterKey wrap(ClusterKey key) {
+    var derivation = prepareWrapping();
+    return WrappedClusterKey.wrap(key, derivation, derive(0, derivation));
+  }
+
+  /// Does the slow part of [#wrap] in advance.
+  public synchronized Derivation prepareWrapping() {
+    if (current == null) {
+      current = Derivation.generate(iterations, new SecureRandom());
+    }
+    var _ = derive(0, current);
+    return current;
+  }
+
+  private Optional<ClusterKey> open(WrappedClusterKey wrapped, int password) {
+    var derivation = wrapped.derivation();
+    var key = wrapped.unwrap(derive(password, derivation));
+    if (key.isPresent() && password == 0 && current == null && derivation.iterations() >= iterations) {
+      current = derivation;
+    }
+    return key;
+  }
+
+  private ClusterKey derive(int password, Derivation derivation) {
+    return derived.computeIfAbsent(
+        new Input(password, derivation), _ -> derivation.derive(passwords.get(password)));
+  }
+}
