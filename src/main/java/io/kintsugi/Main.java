@@ -14,7 +14,6 @@ import io.kintsugi.contract.access.AccessContract.InitialCredentials;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
 import io.kintsugi.node.AnalyticsProcess;
-import io.kintsugi.node.ClusterKeyCopy;
 import io.kintsugi.node.ClusterKeyException;
 import io.kintsugi.node.ConfigChecker;
 import io.kintsugi.node.ConfigReloader;
@@ -22,6 +21,7 @@ import io.kintsugi.node.KintsugiNode;
 import io.kintsugi.node.LayoutReport;
 import io.kintsugi.node.MinioDriveCheck;
 import io.kintsugi.node.NodeStatusReader;
+import io.kintsugi.node.ServerFiles;
 import io.kintsugi.node.StartupFiles;
 import io.kintsugi.node.StartupPrerequisites;
 import io.kintsugi.node.cluster.StoreGuard;
@@ -76,8 +76,7 @@ public final class Main {
     return runNode(
         checkOnly ? NodeCommands.CONFIG_CHECK : command.equals("serve") ? "serve" : "dev",
         List.of(args).subList(commandWords, args.length),
-        List.of(),
-        List.of());
+        ServerFiles.NONE);
   }
 
   private static int runOnVolumes(String[] args) throws InterruptedException {
@@ -88,11 +87,10 @@ public final class Main {
       System.err.println("kintsugi: " + e.getMessage());
       return e instanceof CommandLine.ParameterException ? 2 : 1;
     }
-    return runNode("serve", start.serveArguments(), start.keyCopies(), start.translatedFiles());
+    return runNode("serve", start.serveArguments(), start.files());
   }
 
-  private static int runNode(
-      String command, List<String> args, List<ClusterKeyCopy> keyCopies, List<Path> translatedFiles)
+  private static int runNode(String command, List<String> args, ServerFiles serverFiles)
       throws InterruptedException {
     var commandLine = NodeCommands.parser(command);
     NodeOptions options = commandLine.getCommand();
@@ -118,7 +116,7 @@ public final class Main {
       ConfigChecker.requireUsableDiskAtFirstStart(config);
       MinioDriveCheck.checkFirstStart(config);
       exitWithParent(System.getenv());
-      serve(options, config, commandLine, keyCopies, new StartupFiles(config, translatedFiles));
+      serve(options, config, commandLine, serverFiles);
       return 0;
     } catch (ClusterKeyException e) {
       System.err.println("kintsugi: " + e.getMessage());
@@ -188,12 +186,9 @@ public final class Main {
   }
 
   private static void serve(
-      NodeOptions options,
-      NodeConfig config,
-      CommandLine commandLine,
-      List<ClusterKeyCopy> keyCopies,
-      StartupFiles startupFiles)
+      NodeOptions options, NodeConfig config, CommandLine commandLine, ServerFiles serverFiles)
       throws InterruptedException {
+    var startupFiles = new StartupFiles(config, serverFiles.translated());
     LoggingConfigurator.apply(config.node(), config.logFormat(), config.logLevels());
     CrashPoint.armed()
         .ifPresent(
@@ -218,7 +213,7 @@ public final class Main {
     KintsugiNode node;
     try {
       StartupPrerequisites.await(config, cancelled.future());
-      node = KintsugiNode.start(config, keyCopies, cancelled.future());
+      node = KintsugiNode.start(config, serverFiles, cancelled.future());
       started.complete(node);
     } catch (RuntimeException | Error e) {
       started.completeExceptionally(e);

@@ -38,6 +38,10 @@ public record ClusterKeyCopy(Path directory, RootPasswords passwords) {
   /// @param wrapped null if it is plain
   private record Stored(int keyId, @Nullable ClusterKey key, @Nullable WrappedClusterKey wrapped) {}
 
+  Path file() {
+    return directory.resolve(KEY_FILE);
+  }
+
   public boolean exists() {
     return !fileNames().isEmpty();
   }

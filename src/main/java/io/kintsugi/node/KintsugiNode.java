@@ -90,14 +90,14 @@ public final class KintsugiNode {
   /// Starts Vert.x and joins the cluster, if there is one.
   private KintsugiNode(
       NodeConfig config,
-      List<ClusterKeyCopy> keyCopies,
+      ServerFiles serverFiles,
       VerticleDeploymentConfig verticles,
       DatabaseLifecycle database,
       @Nullable DatabaseReplacer replacer,
       boolean offline,
       Future<Void> cancelled) {
     this.config = config;
-    this.keyCopies = keyCopies;
+    keyCopies = serverFiles.keyCopies();
     this.verticles = verticles;
     this.cancelled = cancelled;
     var tracer =
@@ -112,7 +112,8 @@ public final class KintsugiNode {
     // In a cluster, another node may run the journal.
     boolean journaled = config.cluster() != null || verticles.names().contains("journal");
     factory =
-        new VerticleSettingsFactory(process, database, storeGuard, replacer, journaled, offline);
+        new VerticleSettingsFactory(
+            process, database, storeGuard, replacer, journaled, offline, serverFiles.findSecrets());
     reporter = new DeploymentReporter(vertx);
     deployer = new VerticleDeployer(vertx, factory, reporter);
     tlsIdentity = new TlsIdentityKeeper(config, bus(), () -> keyRing().keys());
@@ -123,11 +124,10 @@ public final class KintsugiNode {
   /// Starts the node and blocks until it is ready. On failure, stops whatever was started and
   /// throws [StartupException] or the failed component's exception.
   ///
-  /// @param keyCopies where the node keeps copies of its cluster key
   /// @param cancelled aborts the startup when it completes
   public static KintsugiNode start(
-      NodeConfig config, List<ClusterKeyCopy> keyCopies, Future<Void> cancelled) {
-    return startWithUsableDatabase(config, keyCopies, cancelled, /* offline= */ false);
+      NodeConfig config, ServerFiles serverFiles, Future<Void> cancelled) {
+    return startWithUsableDatabase(config, serverFiles, cancelled, /* offline= */ false);
   }
 
   /// Like [#start], but runs only what a catalog rebuild needs. The catalog stays fenced, so no
@@ -142,28 +142,28 @@ public final class KintsugiNode {
               .formatted(config.dataDir()));
     }
     return dryRun
-        ? runStartPhases(config, List.of(), cancelled, /* offline= */ true, null)
-        : startWithUsableDatabase(config, List.of(), cancelled, /* offline= */ true);
+        ? runStartPhases(config, ServerFiles.NONE, cancelled, /* offline= */ true, null)
+        : startWithUsableDatabase(config, ServerFiles.NONE, cancelled, /* offline= */ true);
   }
 
   /// Starts again with a new embedded database if the old one was the reason for a failure.
   private static KintsugiNode startWithUsableDatabase(
-      NodeConfig config, List<ClusterKeyCopy> keyCopies, Future<Void> cancelled, boolean offline) {
+      NodeConfig config, ServerFiles serverFiles, Future<Void> cancelled, boolean offline) {
     if (config.postgresUri() != null || (config.cluster() != null && !offline)) {
-      return runStartPhases(config, keyCopies, cancelled, offline, null);
+      return runStartPhases(config, serverFiles, cancelled, offline, null);
     }
     var replacer = new DatabaseReplacer(config);
     try {
-      return runStartPhases(config, keyCopies, cancelled, offline, replacer);
+      return runStartPhases(config, serverFiles, cancelled, offline, replacer);
     } catch (DatabaseSetupException e) {
       replacer.replaceAfterFailedStart(e, offline);
-      return runStartPhases(config, keyCopies, cancelled, offline, replacer);
+      return runStartPhases(config, serverFiles, cancelled, offline, replacer);
     }
   }
 
   private static KintsugiNode runStartPhases(
       NodeConfig config,
-      List<ClusterKeyCopy> keyCopies,
+      ServerFiles serverFiles,
       Future<Void> cancelled,
       boolean offline,
       @Nullable DatabaseReplacer candidate) {
@@ -182,7 +182,8 @@ public final class KintsugiNode {
       database.checkServer();
       key.installSupplied();
       database.checkIntegrity(offline, cancelled);
-      node = new KintsugiNode(config, keyCopies, verticles, database, replacer, offline, cancelled);
+      node =
+          new KintsugiNode(config, serverFiles, verticles, database, replacer, offline, cancelled);
       node.membership.checkPeers(node.vertx);
       node.enableTls();
       ConfigReloader.handleRequests(node.vertx.getOrCreateContext(), node.bus(), node.reloader);

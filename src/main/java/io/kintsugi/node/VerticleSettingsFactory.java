@@ -57,7 +57,8 @@ record VerticleSettingsFactory(
     StoreGuard storeGuard,
     @Nullable DatabaseReplacer replacer,
     boolean journaled,
-    boolean offline) {
+    boolean offline,
+    List<Path> serverSecrets) {
   /// Keeps the loading of DuckDB from competing with the rest of the startup.
   private static final long ANALYTICS_START_DELAY_MILLIS = 2_000;
 
@@ -130,6 +131,7 @@ record VerticleSettingsFactory(
 
   private OriginConfig origin(NodeConfig config) {
     var nodeFiles = new ArrayList<>(config.protectedFiles());
+    nodeFiles.addAll(serverSecrets);
     nodeFiles.addAll(database.address().tls().files());
     var limits = config.originAccess();
     return new OriginConfig(

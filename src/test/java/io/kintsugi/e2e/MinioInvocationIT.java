@@ -212,7 +212,8 @@ class MinioInvocationIT {
   @Test
   void storeLivesInItsVolumesAndSurvivesTheLossOfTheFirstAfterARotation() throws Exception {
     Files.createDirectories(work.resolve("data1/from-mkdir"));
-    var secret = Files.writeString(work.resolve("secret"), secretOf(ROOT) + "\n");
+    var secrets = Files.createDirectory(work.resolve("secrets"));
+    var secret = Files.writeString(secrets.resolve("root"), secretOf(ROOT) + "\n");
     var variables =
         List.of(
             "MINIO_ROOT_USER=" + ROOT,
@@ -229,6 +230,10 @@ class MinioInvocationIT {
 
       assertThat(status(node.s3Url() + "/site/page")).isEqualTo("200");
       assertThat(status(node.s3Url() + "/private/page")).isEqualTo("403");
+      assertThat(status(node.s3Url() + "/private")).isEqualTo("403");
+      assertThat(status(node.s3Url() + "/no-such-bucket")).isEqualTo("403");
+      assertThat(status(node.s3Url() + "/no-such-bucket/page")).isEqualTo("403");
+      assertThat(status(node.httpUrl() + "/api/v1/buckets")).isEqualTo("401");
       assertThat(status(node.s3Url() + "/site/new", "-XPUT", "-dx")).isEqualTo("403");
       assertThat(status(node.s3Url() + "/inbox/new", "-XPUT", "-dx")).isEqualTo("200");
       assertThat(status(node.s3Url() + "/inbox/new")).isEqualTo("403");
@@ -244,6 +249,8 @@ class MinioInvocationIT {
       assertThat(node.outputLines())
           .contains("ignored: MINIO_UPDATE")
           .noneMatch(line -> line.contains("secret-key") || line.contains("KINTSUGI_TOKEN="));
+      assertThat(addFileOrigin(node, secrets)).contains("holds secrets");
+      assertThat(addFileOrigin(node, work.resolve("data2"))).contains("cluster.key");
       assertRootSecretEndsNoRetention(node, s3);
       assertThat(cli(node, "cluster-key", "rotate").code()).isZero();
       var newKey = work.resolve("data2/kintsugi_store/cluster.key.new");
@@ -277,6 +284,18 @@ class MinioInvocationIT {
     }
   }
 
+  private String addFileOrigin(RunningNode node, Path directory) throws Exception {
+    return new CommandRunner(work)
+        .runChecked(
+            "curl",
+            "-s",
+            node.httpUrl() + "/api/v1/origins",
+            "-HAuthorization: Bearer " + ROOT + ":" + secretOf(ROOT),
+            "-HContent-Type: application/json",
+            "-d{\"id\": \"f\", \"kind\": \"local\", \"role\": \"files\", \"path\": \"%s\"}"
+                .formatted(directory));
+  }
+
   private void assertRootSecretEndsNoRetention(RunningNode node, NodeS3Client s3) {
     assertThat(cli(node, "buckets", "set", "private", "--soft-delete", "7d").code()).isZero();
     assertThat(cli(node, "buckets", "set", "private", "--soft-delete", "8d").code()).isZero();
@@ -307,7 +326,8 @@ class MinioInvocationIT {
     assertThat(shell(search)).isEmpty();
     assertThat(extract(Map.of()).err()).contains("encrypted with the root password");
 
-    var extracted = extract(Map.of("MINIO_ROOT_PASSWORD_FILE", work.resolve("secret").toString()));
+    var extracted =
+        extract(Map.of("MINIO_ROOT_PASSWORD_FILE", work.resolve("secrets/root").toString()));
     assertThat(work.resolve("out/from-mkdir/large")).as(extracted.err()).exists();
   }
 

@@ -1,8 +1,8 @@
 package io.kintsugi.node;
 
-import io.kintsugi.common.config.RootPasswords;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.common.config.RootPasswords;
 import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.KeyGenerations;
 import io.kintsugi.core.format.KeyRing;

@@ -106,7 +106,10 @@ public final class RootPasswords {
   private Optional<ClusterKey> open(WrappedClusterKey wrapped, int password) {
     var derivation = wrapped.derivation();
     var key = wrapped.unwrap(derive(password, derivation));
-    if (key.isPresent() && password == 0 && current == null && derivation.iterations() >= iterations) {
+    if (key.isPresent()
+        && password == 0
+        && current == null
+        && derivation.iterations() >= iterations) {
       current = derivation;
     }
     return key;

@@ -284,7 +284,8 @@ public final class CatalogContract {
   /// CONFLICT while versions are retained.
   ///
   /// @param shorteningRefusal if set, any shorter period fails with FORBIDDEN and this reason
-  public record SoftDeleteChange(long seconds, boolean confirmed, @Nullable String shorteningRefusal) {
+  public record SoftDeleteChange(
+      long seconds, boolean confirmed, @Nullable String shorteningRefusal) {
     public SoftDeleteChange(long seconds, boolean confirmed) {
       this(seconds, confirmed, null);
     }

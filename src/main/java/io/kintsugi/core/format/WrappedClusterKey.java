@@ -47,7 +47,8 @@ public record WrappedClusterKey(int keyId, Derivation derivation, String ciphert
   }
 
   /// @param wrappingKey what `derivation` gives for the password
-  public static WrappedClusterKey wrap(ClusterKey key, Derivation derivation, ClusterKey wrappingKey) {
+  public static WrappedClusterKey wrap(
+      ClusterKey key, Derivation derivation, ClusterKey wrappingKey) {
     var secret = key.revealHex().getBytes(US_ASCII);
     return new WrappedClusterKey(
         key.keyId(), derivation, SecretCipher.wrap(KeyRing.of(wrappingKey), PURPOSE, secret));

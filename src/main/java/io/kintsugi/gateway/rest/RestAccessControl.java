@@ -1,7 +1,5 @@
 package io.kintsugi.gateway.rest;
 
-import io.kintsugi.gateway.rest.support.RestRoute;
-import io.kintsugi.gateway.rest.support.RetentionGuard;
 import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
@@ -21,6 +19,8 @@ import io.kintsugi.gateway.rest.support.BucketAccessLoader;
 import io.kintsugi.gateway.rest.support.BucketSettingAccess;
 import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
+import io.kintsugi.gateway.rest.support.RestRoute;
+import io.kintsugi.gateway.rest.support.RetentionGuard;
 import io.kintsugi.gateway.web.RequestClient;
 import io.kintsugi.gateway.web.auth.AuditRecorder;
 import io.kintsugi.gateway.web.auth.HttpConditionValues;

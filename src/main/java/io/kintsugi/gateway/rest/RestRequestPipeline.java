@@ -381,7 +381,10 @@ final class RestRequestPipeline {
                       }
                       var ready = Future.succeededFuture(request);
                       return accessControl.runAudited(
-                          context, operation, () -> ready.compose(_ -> accessControl.invoke(operation, route, request)));
+                          context,
+                          operation,
+                          () ->
+                              ready.compose(_ -> accessControl.invoke(operation, route, request)));
                     })
                     .recover(cause ->
                         Future.failedFuture(accessControl.conceal(operation, request, cause))))

@@ -1,10 +1,7 @@
 package io.kintsugi.metadata.access;
 
-import io.kintsugi.contract.access.ProvenanceContract.Provenance;
-import io.kintsugi.contract.access.ProvenanceContract;
 import io.kintsugi.common.authorization.HostTokenFiles;
 import io.kintsugi.common.config.CommandText;
-import java.util.function.Supplier;
 import io.kintsugi.common.encryption.SealedRecords;
 import io.kintsugi.common.job.ClockGuard;
 import io.kintsugi.common.job.IdlePacer;
@@ -21,6 +18,8 @@ import io.kintsugi.contract.access.IdentityContract;
 import io.kintsugi.contract.access.IdentityContract.DeclareUsers;
 import io.kintsugi.contract.access.LoginContract;
 import io.kintsugi.contract.access.OidcSettings;
+import io.kintsugi.contract.access.ProvenanceContract;
+import io.kintsugi.contract.access.ProvenanceContract.Provenance;
 import io.kintsugi.contract.access.ShareLinkContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
@@ -41,6 +40,7 @@ import io.vertx.core.Promise;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// Migrates the `access` schema and registers the [AccessContract] handlers.

@@ -69,7 +69,9 @@ record CredentialLineage(
     return IdentityTransaction.run(
         db,
         tx ->
-            (creator == null ? Future.succeededFuture(List.<String>of()) : markedChainOf(tx, creator))
+            (creator == null
+                    ? Future.succeededFuture(List.<String>of())
+                    : markedChainOf(tx, creator))
                 .compose(chain -> passwords.set(tx, user, hash, chain)));
   }
 

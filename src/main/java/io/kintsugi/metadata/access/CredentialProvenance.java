@@ -92,7 +92,8 @@ final class CredentialProvenance {
     if (secret != null) {
       var text = secret.reveal();
       var values = Stream.of(text, text.substring(text.indexOf(':') + 1));
-      configured.put(id, values.filter(value -> !value.isEmpty()).map(S3SecretMatcher::digest).toList());
+      configured.put(
+          id, values.filter(value -> !value.isEmpty()).map(S3SecretMatcher::digest).toList());
     }
   }
 
@@ -114,8 +115,8 @@ final class CredentialProvenance {
   /// dependent when the configuration changes. The catalog must not be fenced.
   Future<?> markEarlierCredentials() {
     return isAnyConfiguredExposed(db::query)
-        .compose(any ->
-            any ? db.query(MARK_EARLIER, DEPENDENT, INDEPENDENT) : Future.succeededFuture());
+        .compose(
+            any -> any ? db.query(MARK_EARLIER, DEPENDENT, INDEPENDENT) : Future.succeededFuture());
   }
 
   /// Marks a password that has just been presented, and what was obtained with it, if it equals an
@@ -127,7 +128,9 @@ final class CredentialProvenance {
     boolean administrator = AccessPolicy.allows(user.withUnconfirmed(false), Permission.ADMIN);
     return secrets
         .matchesAny(
-            db::query, List.of(S3SecretMatcher.digest(password)), administrator ? null : user.user())
+            db::query,
+            List.of(S3SecretMatcher.digest(password)),
+            administrator ? null : user.user())
         .compose(equal ->
             equal ? db.query(MARK_PASSWORD, DEPENDENT, user.user()) : Future.succeededFuture());
   }

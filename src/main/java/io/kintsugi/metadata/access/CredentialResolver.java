@@ -1,6 +1,5 @@
 package io.kintsugi.metadata.access;
 
-import io.kintsugi.contract.access.ProvenanceContract;
 import io.kintsugi.common.authorization.RefusedCredential;
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.contract.access.AccessContract.FindS3Key;
@@ -9,6 +8,7 @@ import io.kintsugi.contract.access.AccessContract.S3Key;
 import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.access.ProvenanceContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;

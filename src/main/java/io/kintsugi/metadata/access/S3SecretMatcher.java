@@ -1,6 +1,5 @@
 package io.kintsugi.metadata.access;
 
-import java.nio.file.Path;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.common.checksum.Digests;
@@ -11,6 +10,7 @@ import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
+import java.nio.file.Path;
 import java.text.Normalizer;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

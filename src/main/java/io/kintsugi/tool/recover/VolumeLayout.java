@@ -1,7 +1,5 @@
 package io.kintsugi.tool.recover;
 
-import java.io.PrintStream;
-import java.io.IOException;
 import io.kintsugi.common.config.RootPasswords;
 import io.kintsugi.common.config.StartupException;
 import io.kintsugi.core.format.ClusterKey;
@@ -9,6 +7,8 @@ import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.OriginMarker;
 import io.kintsugi.core.format.SealedKeyRing;
 import io.kintsugi.tool.recover.DiskSurvey.Disk;
+import java.io.IOException;
+import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
@@ -16,7 +16,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
@@ -37,9 +36,11 @@ record VolumeLayout(
     @Nullable SealedKeyRing ring) {
 
   /// Reads the volumes and changes nothing. Throws [StartupException] unless they are one store.
-  static VolumeLayout plan(List<Path> roots, @Nullable ClusterKey suppliedKey, RootPasswords passwords) {
+  static VolumeLayout plan(
+      List<Path> roots, @Nullable ClusterKey suppliedKey, RootPasswords passwords) {
     var volumes = roots.stream().map(ServerVolume::examine).toList();
-    var copied = volumes.stream().flatMap(volume -> volume.keyCopy(passwords).read().stream()).toList();
+    var copied =
+        volumes.stream().flatMap(volume -> volume.keyCopy(passwords).read().stream()).toList();
     // Without a key, the markers are read but not verified.
     var keys = KeyRing.of(ClusterKey.generate(new SecureRandom()));
     Stream.concat(copied.stream(), Stream.ofNullable(suppliedKey)).forEach(keys::addClusterKey);
@@ -84,7 +85,8 @@ record VolumeLayout(
 
   /// Removes the plain keys of the data directories that are no longer used, except for one that
   /// may exist nowhere else.
-  void removeOutdatedKeys(@Nullable ClusterKey suppliedKey, RootPasswords passwords, PrintStream err) {
+  void removeOutdatedKeys(
+      @Nullable ClusterKey suppliedKey, RootPasswords passwords, PrintStream err) {
     var inUse = new ArrayList<>(home.dataDirKeys(passwords).read());
     Stream.ofNullable(suppliedKey).forEach(inUse::add);
     var former = ring == null ? List.<Integer>of() : ring.formerKeyIds();
@@ -96,7 +98,8 @@ record VolumeLayout(
               .remove(key -> inUse.contains(key) || former.contains(key.keyId()));
         }
       } catch (IOException e) {
-        err.printf("kintsugi: warning: cannot remove the cluster key from %s: %s%n", volume.dataDir(), e);
+        err.printf(
+            "kintsugi: warning: cannot remove the cluster key from %s: %s%n", volume.dataDir(), e);
       }
     }
   }
@@ -126,7 +129,8 @@ record VolumeLayout(
 
   /// Volumes that were away during a rotation have an old key, so the newest ring decides. While a
   /// rotation waits for its confirmation, the old key is still the store's.
-  private static @Nullable ClusterKey chooseKey(List<ClusterKey> copied, @Nullable SealedKeyRing newest) {
+  private static @Nullable ClusterKey chooseKey(
+      List<ClusterKey> copied, @Nullable SealedKeyRing newest) {
     if (newest == null) {
       return copied.isEmpty() ? null : copied.getFirst();
     }

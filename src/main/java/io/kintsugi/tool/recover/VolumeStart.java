@@ -1,9 +1,9 @@
 package io.kintsugi.tool.recover;
 
-import io.kintsugi.common.config.RootPasswords;
 import io.kintsugi.common.config.CommandText;
 import io.kintsugi.common.config.NodeCommands;
 import io.kintsugi.common.config.NodeConfig;
+import io.kintsugi.common.config.RootPasswords;
 import io.kintsugi.common.config.SecretFile;
 import io.kintsugi.common.config.ServeOptions;
 import io.kintsugi.common.config.StartupException;
@@ -11,8 +11,8 @@ import io.kintsugi.common.config.SuppliedSecrets;
 import io.kintsugi.common.filesystem.OwnerOnlyFiles;
 import io.kintsugi.common.sql.DataDirectoryLock;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
-import io.kintsugi.node.ClusterKeyCopy;
 import io.kintsugi.node.MinioDriveCheck;
+import io.kintsugi.node.ServerFiles;
 import io.kintsugi.node.StartupPrerequisites;
 import io.kintsugi.tool.cli.command.CommandContext;
 import java.io.IOException;
@@ -33,11 +33,7 @@ import picocli.CommandLine.Unmatched;
 /// volumes, and recovers the data directory if its volume is lost.
 ///
 /// @param serveArguments what `serve` is started with
-/// @param keyCopies where the node keeps copies of the cluster key, since any volume may be lost
-/// @param translatedFiles the files that only the launcher reads, so that a reload cannot apply
-///   them
-public record VolumeStart(
-    List<String> serveArguments, List<ClusterKeyCopy> keyCopies, List<Path> translatedFiles) {
+public record VolumeStart(List<String> serveArguments, ServerFiles files) {
   /// The internal command to which `bin/minio.sh` translates MinIO's command line.
   public static final String COMMAND = "serve-volumes";
 
@@ -81,7 +77,7 @@ public record VolumeStart(
     if (!keyCopies.isEmpty()) {
       var _ = passwords.prepareWrapping();
     }
-    return new VolumeStart(serveArguments, keyCopies, arguments.translatedFiles);
+    return new VolumeStart(serveArguments, new ServerFiles(keyCopies, arguments.translatedFiles));
   }
 
   private static NodeConfig resolve(List<String> serveArguments, Map<String, String> env) {

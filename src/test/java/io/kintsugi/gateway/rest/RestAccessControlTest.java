@@ -1,11 +1,5 @@
 package io.kintsugi.gateway.rest;
 
-import io.kintsugi.contract.catalog.CatalogContract.BucketList;
-import io.kintsugi.contract.catalog.CatalogContract;
-import io.kintsugi.contract.access.ProvenanceContract.Provenance;
-import io.kintsugi.contract.access.ProvenanceContract;
-import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.ParameterizedTest;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -15,6 +9,10 @@ import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.AuditEntry;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.access.ProvenanceContract;
+import io.kintsugi.contract.access.ProvenanceContract.Provenance;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.BucketList;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -32,6 +30,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /// Tests tokens, rate limits and auditing in development mode, with a stubbed access verticle (E7).
 class RestAccessControlTest extends RestFixture {

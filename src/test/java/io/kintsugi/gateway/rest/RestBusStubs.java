@@ -1,8 +1,8 @@
 package io.kintsugi.gateway.rest;
 
-import io.kintsugi.contract.access.ProvenanceContract.Provenance;
-import io.kintsugi.contract.access.ProvenanceContract;
 import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.ProvenanceContract;
+import io.kintsugi.contract.access.ProvenanceContract.Provenance;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;

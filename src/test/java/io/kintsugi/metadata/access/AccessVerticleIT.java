@@ -1,8 +1,5 @@
 package io.kintsugi.metadata.access;
 
-import java.nio.file.attribute.FileTime;
-import io.kintsugi.common.authorization.HostTokenFiles;
-import io.kintsugi.contract.access.ProvenanceContract;
 import static io.kintsugi.contract.access.CredentialKind.S3_KEY;
 import static io.kintsugi.contract.access.CredentialKind.TOKEN;
 import static io.kintsugi.contract.access.Permission.ADMIN;
@@ -15,6 +12,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.common.authorization.AccessRequest;
 import io.kintsugi.common.authorization.BucketAccessRules;
+import io.kintsugi.common.authorization.HostTokenFiles;
 import io.kintsugi.common.authorization.S3Action;
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.common.sql.PgConnectionConfig;
@@ -81,6 +79,7 @@ import io.kintsugi.contract.access.LoginContract.TemporaryKeyScope;
 import io.kintsugi.contract.access.LoginFailure;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.access.ProvenanceContract;
 import io.kintsugi.contract.access.SiteAccessContract;
 import io.kintsugi.contract.access.SiteAccessContract.ExportIdentities;
 import io.kintsugi.contract.access.SiteAccessContract.IdentitySet;
@@ -107,6 +106,7 @@ import io.vertx.core.Vertx;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.security.SecureRandom;
 import java.sql.SQLException;
 import java.time.Duration;

@@ -123,6 +123,19 @@ class ClusterInitTest {
   }
 
   @Test
+  void servicesOfTheDatabaseAdmitOnlyAuthenticatedTls() throws IOException {
+    var machine = shared.resolve("n1/etc/kintsugi");
+    var patroni = new YAMLMapper().readTree(machine.resolve("patroni/patroni.yml").toFile());
+
+    assertThat(patroni.at("/restapi/verify_client").asText()).isEqualTo("required");
+    assertThat(patroni.findPath("pg_hba"))
+        .isNotEmpty()
+        .allMatch(line -> line.asText().matches("local .*|hostssl .* scram-sha-256"));
+    assertThat(Files.readString(machine.resolve("bin/start-etcd")))
+        .contains(" --client-cert-auth", " --peer-client-cert-auth");
+  }
+
+  @Test
   void patroniDoesNotDependOnEtcdMemberOfAnotherMachine() throws IOException {
     var file = shared.resolve("n2/etc/kintsugi/patroni/patroni.yml");
     var etcd = new YAMLMapper().readTree(file.toFile()).path("etcd3");

@@ -1,9 +1,9 @@
 package io.kintsugi.tool.recover;
 
-import io.kintsugi.common.config.RootPasswords;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.common.config.RootPasswords;
 import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.KeyGenerations;
 import io.kintsugi.core.format.OriginMarker;

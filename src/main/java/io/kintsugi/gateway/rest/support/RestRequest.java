@@ -1,13 +1,12 @@
 package io.kintsugi.gateway.rest.support;
 
-import io.kintsugi.gateway.web.auth.SessionCredentials;
-import io.kintsugi.contract.access.AccessContract.BrowserSessionRef;
-import io.kintsugi.contract.access.AccessContract.Creator;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.common.authorization.BucketAccess;
 import io.kintsugi.common.authorization.ConditionValues;
+import io.kintsugi.contract.access.AccessContract.BrowserSessionRef;
+import io.kintsugi.contract.access.AccessContract.Creator;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.model.object.EncryptionRequest;
@@ -21,6 +20,7 @@ import io.kintsugi.gateway.rest.openapi.ApiOperation;
 import io.kintsugi.gateway.rest.openapi.OpenApiDocument;
 import io.kintsugi.gateway.rest.support.BucketAccessLoader.LoadedBucket;
 import io.kintsugi.gateway.web.NewObjectEncryption;
+import io.kintsugi.gateway.web.auth.SessionCredentials;
 import io.kintsugi.gateway.web.connection.MonitoredRequest;
 import io.vertx.core.Future;
 import io.vertx.core.MultiMap;

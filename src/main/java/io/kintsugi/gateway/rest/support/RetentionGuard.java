@@ -68,7 +68,8 @@ public record RetentionGuard(MessageBus bus) {
       case "purgeBucket", "discardKeptVersions" -> Effect.DIRECT;
       // A fenced catalog cannot tell what is retained.
       case "rebuildCatalog" -> discardsJournal(request) ? Effect.DIRECT : Effect.NONE;
-      case "foundCluster" -> request.body(body -> body.isSet("force")) ? Effect.DIRECT : Effect.NONE;
+      case "foundCluster" ->
+          request.body(body -> body.isSet("force")) ? Effect.DIRECT : Effect.NONE;
       // Whoever chooses the origins can move the data to a server of his own.
       case "createOrigin",
           "updateOrigin",
@@ -88,8 +89,7 @@ public record RetentionGuard(MessageBus bus) {
           indirectIf(
               request.body(
                   body -> body.isSet("release_orphans") || body.text("confirm_orphans") != null));
-      default ->
-          indirectIf(DESTRUCTIVE_RISKS.stream().anyMatch(request.acceptedRisks()::contains));
+      default -> indirectIf(DESTRUCTIVE_RISKS.stream().anyMatch(request.acceptedRisks()::contains));
     };
   }
 

@@ -1,5 +1,6 @@
 package io.kintsugi.storage.origin.config;
 
+import io.kintsugi.common.filesystem.MountCheck;
 import io.kintsugi.common.filesystem.MountTable;
 import io.kintsugi.common.filesystem.RealPaths;
 import io.kintsugi.contract.origin.OriginCredentials;
@@ -176,7 +177,12 @@ public final class OriginLocationGuard {
       }
     }
     for (var file : limits.nodeFiles()) {
-      if (exposes(location, file, path -> DiskLocation.resolve(path, mounts))) {
+      // A volume of `kintsugi server` may hang, which must not hold up the shards of the others.
+      boolean exposed =
+          file.getParent() != null && file.getParent().endsWith(MountCheck.SERVER_STORE)
+              ? holdsFiles && exposes(location, file, path -> lookUp(path, mounts))
+              : exposes(location, file, path -> DiskLocation.resolve(path, mounts));
+      if (exposed) {
         return "it overlaps " + file + ", which holds secrets or settings of the node";
       }
     }

@@ -1,17 +1,10 @@
 package io.kintsugi.gateway.rest.resource.access;
 
-import static java.util.Objects.requireNonNull;
-
 import io.kintsugi.contract.access.AccessContract;
-import io.kintsugi.contract.access.AccessContract.BrowserSessionRef;
-import io.kintsugi.contract.access.AccessContract.Creator;
 import io.kintsugi.contract.access.AccessContract.ListObtained;
 import io.kintsugi.contract.access.AccessContract.ObtainedCredential;
-import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.bus.MessageBus;
-import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
-import io.kintsugi.gateway.web.auth.SessionCredentials;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 

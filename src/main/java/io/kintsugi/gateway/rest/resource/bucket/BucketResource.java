@@ -1,6 +1,5 @@
 package io.kintsugi.gateway.rest.resource.bucket;
 
-import io.kintsugi.gateway.rest.support.RetentionGuard;
 import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
@@ -58,6 +57,7 @@ import io.kintsugi.gateway.rest.support.RemoteWriteAdvice;
 import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
 import io.kintsugi.gateway.rest.support.RestRoute;
+import io.kintsugi.gateway.rest.support.RetentionGuard;
 import io.kintsugi.gateway.rest.support.VersionEtags;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
@@ -128,7 +128,8 @@ public record BucketResource(RuntimeEnvironment env) {
     var name = httpRequest.bucket();
     var ifMatch = VersionEtags.ifMatch(httpRequest);
     var accepted = httpRequest.acceptedRisks();
-    var change = httpRequest.body(body -> readChange(name, body, ifMatch, accepted, shorteningRefusal));
+    var change =
+        httpRequest.body(body -> readChange(name, body, ifMatch, accepted, shorteningRefusal));
     return resolveAutomaticLayout(change, accepted)
         .compose(resolved -> LayoutChangeCheck.requireWritable(env.bus(), resolved, accepted))
         .compose(resolved -> env.bus().request(CatalogContract.UPDATE_BUCKET, resolved))
@@ -180,7 +181,11 @@ public record BucketResource(RuntimeEnvironment env) {
   }
 
   private static UpdateBucket readChange(
-      String name, JsonFieldReader body, @Nullable Long ifMatch, AcceptedRisks accepted, @Nullable String shorteningRefusal) {
+      String name,
+      JsonFieldReader body,
+      @Nullable Long ifMatch,
+      AcceptedRisks accepted,
+      @Nullable String shorteningRefusal) {
     boolean automatic = body.isKeyword("layout", "auto");
     return new UpdateBucket(
         name,
@@ -210,7 +215,9 @@ public record BucketResource(RuntimeEnvironment env) {
       body.reject("soft_delete", DurationFormat.PERIOD_HINT);
     }
     return new SoftDeleteChange(
-        seconds.orElse(0), body.isSet("confirm_purge") || accepted.contains(Risk.PURGE), shorteningRefusal);
+        seconds.orElse(0),
+        body.isSet("confirm_purge") || accepted.contains(Risk.PURGE),
+        shorteningRefusal);
   }
 
   private static @Nullable RemoteWritesChange readRemoteWrites(@Nullable JsonFieldReader body) {

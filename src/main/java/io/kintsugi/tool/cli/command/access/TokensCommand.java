@@ -1,18 +1,18 @@
 package io.kintsugi.tool.cli.command.access;
 
-import io.kintsugi.tool.cli.connection.AdminApiClient;
-import io.kintsugi.tool.cli.support.CliException;
-import io.kintsugi.common.authorization.HostTokenFiles;
-import java.time.Instant;
-import java.nio.file.Path;
-import java.nio.file.Files;
-import java.io.IOException;
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.common.authorization.HostTokenFiles;
 import io.kintsugi.tool.cli.command.CollectionCommand;
 import io.kintsugi.tool.cli.command.access.CredentialCommandSupport.NewCredentialOptions;
 import io.kintsugi.tool.cli.command.access.CredentialCommandSupport.PermissionOption;
+import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.connection.QueryString;
 import io.kintsugi.tool.cli.output.TextTable;
+import io.kintsugi.tool.cli.support.CliException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;

@@ -1,11 +1,11 @@
 package io.kintsugi.tool.cli.command.recovery;
 
-import io.kintsugi.core.format.WrappedClusterKey;
-import io.kintsugi.common.config.RootPasswords;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.common.config.RootPasswords;
 import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.WrappedClusterKey;
 import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.output.ValueFormat;
@@ -15,7 +15,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HexFormat;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;

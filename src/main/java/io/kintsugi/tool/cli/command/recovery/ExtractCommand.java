@@ -241,12 +241,12 @@ public final class ExtractCommand extends Subcommand implements Callable<Integer
             ? root().environment().getOrDefault("KINTSUGI_CLUSTER_KEY", "")
             : new String(InputFiles.readBytes(file, MAX_KEY_FILE_BYTES), StandardCharsets.US_ASCII);
     try {
-      return file == null && hex.isBlank() ? null : RootPasswords.parseKey(hex.strip(), root().environment());
+      return file == null && hex.isBlank()
+          ? null
+          : RootPasswords.parseKey(hex.strip(), root().environment());
     } catch (IllegalArgumentException e) {
       throw new CliException(
-          "USAGE",
-          (file == null ? "KINTSUGI_CLUSTER_KEY" : file) + " " + e.getMessage(),
-          e);
+          "USAGE", (file == null ? "KINTSUGI_CLUSTER_KEY" : file) + " " + e.getMessage(), e);
     }
   }
 

@@ -1,0 +1,21 @@
+package io.kintsugi.node;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+
+/// The files that `kintsugi server` has in addition to those of `serve`.
+///
+/// @param keyCopies where the node keeps copies of the cluster key, since any volume may be lost
+/// @param translated the files that only the launcher reads, so that a reload cannot apply them
+public record ServerFiles(List<ClusterKeyCopy> keyCopies, List<Path> translated) {
+  public static final ServerFiles NONE = new ServerFiles(List.of(), List.of());
+
+  /// Returns those that no origin may contain. Blocks.
+  List<Path> findSecrets() {
+    return Stream.concat(
+            keyCopies.stream().map(ClusterKeyCopy::file), translated.stream().filter(Files::exists))
+        .toList();
+  }
+}
