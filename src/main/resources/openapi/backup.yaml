@@ -61,16 +61,24 @@ paths:
       summary: Restore one part of a backup
       tags: [backup]
       x-permission: admin
-      x-risks: [object-expiry, unreadable-data, writes-stop]
+      x-risks: [wider-access, object-expiry, unreadable-data, writes-stop]
       parameters:
         - name: dry_run
           in: query
-          description: Verify the backup and roll the restore back
+          description: List the differences and the risks to accept, and change nothing
           schema: {type: boolean, default: false}
         - name: disable_expiry
           in: query
           description: Restore the expiry rules that cover existing objects as disabled, and shorten no history
           schema: {type: boolean, default: false}
+        - name: keep_restrictions
+          in: query
+          description: Skip what would widen access, and restore the rest
+          schema: {type: boolean, default: false}
+        - name: review
+          in: query
+          description: That of a dry run. The restore fails with 412 if it would widen access in any other way than that run has listed
+          schema: {type: string, maxLength: 64}
       requestBody:
         required: true
         description: Two lines of a backup file, at most 16 MiB
@@ -89,15 +97,36 @@ paths:
                 type: array
                 description: Schemas in the backup whose feature is not deployed or not available
                 items: {type: string}
+              differences:
+                type: array
+                items: {$ref: "#/components/schemas/BackupDifference"}
+              refusals:
+                type: array
+                description: The risks that a restore must still accept; only a dry run has any
+                items:
+                  type: object
+                  properties:
+                    risk: {type: string}
+                    consequence: {type: string}
+                  required: [risk, consequence]
+                  additionalProperties: false
+              review: {type: string, description: A digest of the differences that widen access}
+              page:
+                type: [object, "null"]
+                description: The bucket names that this part covers. The main part's `first` is empty, and each `next` is the `first` of another part
+                properties:
+                  first: {type: string}
+                  next: {type: [string, "null"]}
+                additionalProperties: false
               changed_policies:
                 type: array
-                description: Policies that differ from the backup, such as `scan` or `retention/photos`
+                description: Policies that the restore changes, such as `scan` or `retention/photos`
                 items: {type: string}
               warnings:
                 type: array
                 description: Where the restore deviates from the backup, so that no objects are deleted
                 items: {type: string}
-            required: [created_at, tables, dry_run, skipped_schemas, changed_policies]
+            required: [created_at, tables, dry_run, skipped_schemas, changed_policies, differences, refusals, review]
             additionalProperties: false
 
   /admin/cluster-key:
@@ -181,6 +210,20 @@ components:
             waiting_for: {type: string}
           additionalProperties: false
       required: [key_id, node, file, copy_confirmed, pending, old_generations, outdated_origins, retirement]
+      additionalProperties: false
+
+    BackupDifference:
+      type: object
+      description: One way in which the store differs from the backup, and what the restore does about it
+      properties:
+        kind: {type: string, description: "Such as `user`, `s3-key` or `bucket-quota`"}
+        name: {type: string, description: Empty for a global setting}
+        state: {type: string, enum: [changed, missing, only-here]}
+        detail: {type: string}
+        action: {type: string, enum: [restore, remove, keep]}
+        widens_access: {type: boolean}
+        reason: {type: [string, "null"], description: Why the result is not the saved state}
+      required: [kind, name, state, detail, action, widens_access, reason]
       additionalProperties: false
 
     BackupTables:

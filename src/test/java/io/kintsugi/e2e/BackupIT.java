@@ -83,7 +83,23 @@ class BackupIT {
               "[\"scan\",\"bucket-policy/photos\",\"bucket-policy/private\",\"retention/photos\",\"retention/private\"]");
       assertThat(node.rest().get(SCAN_POLICY).path("concurrent_scanners").asInt()).isEqualTo(5);
 
-      assertThat(run("backup restore " + backup).out()).contains("Changed policy retention/photos");
+      var refused = run("backup restore " + backup);
+      assertThat(refused.out()).containsPattern("bucket-policy +photos +missing +restore, widens");
+      assertThat(refused.err()).contains("Nothing was changed", "--accept-risk wider-access");
+
+      assertThat(run("backup restore --keep-restrictions " + backup).out())
+          .containsPattern("expiry-policy +photos +changed +restored")
+          .containsPattern("bucket-quota +photos +changed +restored +max_bytes: 2.0 GB now, 1.0 GB")
+          .containsPattern("user-quota +viewer +changed +restored")
+          .containsPattern("bucket-policy +private +only here +removed")
+          .containsPattern("bucket-policy +photos +missing +kept")
+          .containsPattern("bucket +reused +changed +kept +another bucket");
+      assertThat(cli("buckets show photos").at("/quota/max_bytes").asLong())
+          .isEqualTo(1_000_000_000);
+      assertThat(cli("buckets show photos").at("/soft_delete/seconds").asLong()).isEqualTo(604_800);
+      assertThat(run("users list").out()).doesNotContainPattern("viewer .*(admin|staff)");
+      cli("backup restore --accept-risk wider-access " + backup);
+      assertThat(run("users groups list").out()).contains("staff", "viewer", "readonly");
 
       assertThat(runAs(token, "status").code()).isZero();
       assertThat(runAs(later, "status").code()).isZero();
@@ -107,7 +123,8 @@ class BackupIT {
                   .contains("photos/*");
             });
       }
-      assertThat(cli("backup restore " + backup).path("changed_policies")).isEmpty();
+      assertThat(cli("backup restore " + backup).path("differences").findValuesAsText("action"))
+          .containsOnly("keep");
     }
   }
 
@@ -135,9 +152,13 @@ class BackupIT {
       }
     }
     cli("policy scan --set concurrent_scanners=3");
+    node.rest()
+        .put(
+            "/api/v1/buckets/photos", "{\"quota\":{\"max_bytes\":\"1GB\"},\"soft_delete\":\"7d\"}");
     fillFirstPageOfPolicies(node);
     node.rest().patch("/api/v1/monitoring/rules/HealStalled", "{\"threshold\":9}");
-    cli("users add viewer --permission monitoring:read");
+    cli("users add viewer --permission monitoring:read --quota 1GB");
+    cli("users groups add staff --member viewer --policy readonly");
     awaitAnalytics(node);
     try (var http = HttpClient.newHttpClient()) {
       for (int value = 10; value <= 30; value += 10) {
@@ -197,6 +218,10 @@ class BackupIT {
     cli("expiry add oops --bucket private --prefix a --set expire_after=1d");
     cli("expiry remove old --bucket photos");
     cli("policy scan --set concurrent_scanners=5");
+    cli("users set viewer --permission admin --quota 5GB");
+    cli("users groups remove staff");
+    node.rest().put("/api/v1/buckets/photos", "{\"quota\":{\"max_bytes\":\"2GB\"}}");
+    cli("buckets set photos --soft-delete 1d --confirm-purge");
     node.rest().patch("/api/v1/monitoring/rules/HealStalled", "{\"threshold\":7}");
   }
 
@@ -208,6 +233,8 @@ class BackupIT {
       Files.write(damaged, lines.subList(0, kept));
       assertThat(run("backup restore " + damaged).err()).contains("its end is missing");
     }
+    Files.write(damaged, lines.subList(2, 6));
+    assertThat(run("backup restore " + damaged).err()).contains("a part is missing");
     Files.writeString(damaged, Files.readString(backup).replaceFirst("created=2", "created=1"));
     assertThat(run("backup restore " + damaged).err()).contains("is damaged", "INVALID_REQUEST");
   }

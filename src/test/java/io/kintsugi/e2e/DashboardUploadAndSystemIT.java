@@ -255,6 +255,10 @@ class DashboardUploadAndSystemIT extends DashboardFixture {
         "PUT",
         policy,
         "{\"rules\": [{\"id\": \"old\", \"prefix\": \"logs/\", \"expire_after\": \"30d\"}]}");
+    admin(
+        "POST",
+        "/api/v1/groups",
+        "{\"name\": \"auditors\", \"permissions\": [\"monitoring:read\"]}");
     open("system?tab=backup");
     browser.click("Download a backup");
     var downloads = temp.resolve("downloads").toFile();
@@ -264,15 +268,24 @@ class DashboardUploadAndSystemIT extends DashboardFixture {
                 () -> downloads.listFiles((_, name) -> name.endsWith(".backup")),
                 files -> files.length == 1)[0];
     admin("PUT", policy, "{\"rules\": []}");
+    admin("DELETE", "/api/v1/groups/auditors", null);
 
     browser.click("Restore a backup");
     browser.type("dialog [name=file]", backup.toString());
     browser.click("Check the file");
     browser.awaitText("dialog", "A restored expiry rule deletes the objects");
+    browser.awaitText(
+        "#differences", "Missing here\npermissions: monitoring:read\nRestore\nWidens access");
     browser.assertAccessible();
     assertThat(admin("GET", policy, null).getJsonArray("rules")).isEmpty();
     browser.type("dialog [name=confirmation]", "restore");
     browser.click("Restore");
+    browser.awaitText("#risk", "group auditors");
+    browser.type("#risk [name=acceptedRisk]", "wider-access");
+    browser.click("Accept the risk");
+    browser.awaitText("dialog", "The restore undid");
+    assertThat(admin("GET", "/api/v1/groups", null).encode()).contains("auditors");
+    browser.click("Done");
     browser.awaitAbsent("dialog");
     assertThat(admin("GET", policy, null).getJsonArray("rules")).hasSize(1);
   }

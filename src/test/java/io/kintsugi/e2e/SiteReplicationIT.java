@@ -162,7 +162,8 @@ class SiteReplicationIT {
 
     var restored = b.runCommand("backup restore " + backup);
 
-    assertThat(restored.out() + restored.err()).contains("bucket-policy/books is skipped");
+    assertThat(restored.out() + restored.err())
+        .containsPattern("bucket-policy +books .*kept .*only the primary site");
     assertThat(b.s3().getBucketPolicy(r -> r.bucket("books")).policy()).contains("Allow");
     assertThat(readAnonymously(a)).isEqualTo("200");
   }

@@ -2,6 +2,7 @@ package io.kintsugi.contract.metadata;
 
 import io.kintsugi.contract.analytics.AnalyticsContract.MetricCursor;
 import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
@@ -61,14 +62,14 @@ public final class BackupContract {
           ClusterKeyState.class,
           TIMEOUT_MILLIS);
 
-  /// Restores one part, all its tables in one transaction. Idempotent. Fails without changing
-  /// anything with INVALID_REQUEST if the file is damaged, and with CONFLICT if it is from another
-  /// cluster or a newer version.
-  public static final RpcMethod<RestoreBackup, BackupSummary> RESTORE_BACKUP =
+  /// Restores one part: its tables in one transaction, and then the settings of the catalog one by
+  /// one. Idempotent. Fails without changing anything with INVALID_REQUEST if the file is damaged,
+  /// and with CONFLICT if it is from another cluster or a newer version, or for a risk.
+  public static final RpcMethod<RestoreBackup, RestoreReport> RESTORE_BACKUP =
       new RpcMethod<>(
           "backup.call.restore-backup.v1",
           RestoreBackup.class,
-          BackupSummary.class,
+          RestoreReport.class,
           TIMEOUT_MILLIS);
 
   /// Requests a part of a backup.
@@ -136,27 +137,64 @@ public final class BackupContract {
   /// @param dryRun whether to roll the transaction back
   /// @param disableExpiry whether expiry rules that cover existing objects return disabled, and
   ///   longer history periods stay. Otherwise these need the risk `object-expiry` to be accepted
+  /// @param keepRestrictions whether what would widen access stays as it is. Otherwise it needs the
+  ///   risk `wider-access` to be accepted
+  /// @param review that of the dry run whose list the caller has seen, or null
+  /// @param caller the user who restores, and must not be locked out as the last administrator
   public record RestoreBackup(
-      String content, boolean dryRun, boolean disableExpiry, AcceptedRisks accepted) {}
+      String content,
+      boolean dryRun,
+      boolean disableExpiry,
+      boolean keepRestrictions,
+      @Nullable String review,
+      String caller,
+      AcceptedRisks accepted) {}
 
-  /// Describes a backup, or the result of restoring it.
+  /// Describes a backup, or the rows that a restore has written.
   ///
   /// @param skippedSchemas schemas that were left out because their feature is not available
-  /// @param changedPolicies the policies that a restore changes, such as `retention/photos`
-  /// @param warnings where a restore deviates from the backup; null from an earlier release
   public record BackupSummary(
-      Instant createdAt,
-      List<TableRows> tables,
-      List<String> skippedSchemas,
-      List<String> changedPolicies,
-      @Nullable List<String> warnings) {
+      Instant createdAt, List<TableRows> tables, List<String> skippedSchemas) {
     public BackupSummary {
       tables = List.copyOf(tables);
       skippedSchemas = List.copyOf(skippedSchemas);
-      changedPolicies = List.copyOf(changedPolicies);
-      warnings = warnings == null ? null : List.copyOf(warnings);
     }
   }
+
+  /// What a restore has done with one part of a backup, or would do.
+  ///
+  /// @param changedPolicies the policies that a restore changes, such as `retention/photos`
+  /// @param refusals the risks for which a dry run found that the restore would be refused
+  /// @param review a digest of the differences that widen access
+  /// @param page null for a part with metrics, or from a release that did not record it
+  public record RestoreReport(
+      BackupSummary summary,
+      List<BackupDifference> differences,
+      List<String> changedPolicies,
+      List<String> warnings,
+      List<Refusal> refusals,
+      String review,
+      @Nullable BackupPage page) {
+    public RestoreReport {
+      differences = List.copyOf(differences);
+      changedPolicies = List.copyOf(changedPolicies);
+      warnings = List.copyOf(warnings);
+      refusals = List.copyOf(refusals);
+    }
+
+    public RestoreReport withSummary(BackupSummary value) {
+      return new RestoreReport(
+          value, differences, changedPolicies, warnings, refusals, review, page);
+    }
+  }
+
+  public record Refusal(Risk risk, String consequence) {}
+
+  /// The range of bucket names that one part of a backup covers.
+  ///
+  /// @param first empty for the main part
+  /// @param next the `first` of the following page, or null for the last one
+  public record BackupPage(String first, @Nullable String next) {}
 
   /// The number of rows that were read from or written to a table, named `schema.table`.
   public record TableRows(String table, long rows) {}

@@ -28,6 +28,8 @@ public enum Risk implements LabeledEnum {
   DATE_JUMP,
   /// Expiry rules would delete existing objects.
   OBJECT_EXPIRY,
+  /// Rights that were withdrawn would return, or restrictions that were added would end.
+  WIDER_ACCESS,
   /// Spreading the stored data over the failure domains needs more space.
   EXTRA_SPACE,
   /// MinIO would take the store for a bucket, and may delete it.

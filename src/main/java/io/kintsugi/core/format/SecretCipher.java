@@ -3,6 +3,7 @@ package io.kintsugi.core.format;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
+import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.util.Arrays;
 import java.util.Base64;
@@ -54,6 +55,18 @@ public final class SecretCipher {
         Arrays.equals(payload, 0, PURPOSE_BYTES, sha256(purpose), 0, PURPOSE_BYTES),
         "Cannot decrypt secret: authentication failed");
     return decrypt(keys, text, payload);
+  }
+
+  /// Returns whether two encrypted secrets are equal, whatever their purposes. One that cannot be
+  /// decrypted equals no other.
+  public static boolean haveSamePlaintext(KeyRing keys, String first, String second) {
+    try {
+      return first.equals(second)
+          || MessageDigest.isEqual(
+              decrypt(keys, first, payload(first)), decrypt(keys, second, payload(second)));
+    } catch (IllegalArgumentException _) {
+      return false;
+    }
   }
 
   /// Like [#unwrap], for a text that a client presents. Refuses a generation that has leaked.

@@ -33,7 +33,11 @@ record BackupArchive(String clusterId, Instant createdAt, List<SchemaDump> schem
   /// The tables of one feature.
   ///
   /// @param version the number of the schema's last migration
-  record SchemaDump(String feature, int version, List<TableDump> tables) {}
+  record SchemaDump(String feature, int version, List<TableDump> tables) {
+    Optional<TableDump> find(String table) {
+      return tables.stream().filter(one -> one.name().equals(table)).findFirst();
+    }
+  }
 
   /// The rows of one table.
   ///

@@ -1,17 +1,17 @@
 package io.kintsugi.metadata.backup;
 
 import io.kintsugi.common.sql.PgConnectionConfig;
+import io.kintsugi.contract.metadata.BackupContract.BackupPage;
 import io.kintsugi.contract.metadata.BackupContract.BackupSummary;
-import io.kintsugi.contract.metadata.BackupContract.RestoreBackup;
+import io.kintsugi.contract.metadata.BackupContract.RestoreReport;
 import io.kintsugi.contract.metadata.BackupContract.TableRows;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.metadata.backup.BackupArchive.SchemaDump;
-import io.kintsugi.metadata.backup.PolicyBackup.ChangedPolicy;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Reads and writes the tables of all [BackupScope]s in a single transaction. All methods block.
@@ -22,15 +22,14 @@ final class BackupRepository {
   private static final String SETTINGS =
       "SET statement_timeout = '40s'; SET lock_timeout = '5s'; SET idle_in_transaction_session_timeout = '40s'";
 
+  /// The lock under which `access` changes identities.
+  private static final String LOCK_IDENTITIES =
+      "SELECT pg_advisory_xact_lock(hashtext('access.identity'))";
+
   private final PgConnectionConfig database;
 
   /// A catalog without any change has a random id, which a rebuild replaces.
   private record ClusterIdentity(String id, boolean provisional) {}
-
-  /// The result of restoring the tables.
-  ///
-  /// @param policies those that remain to be restored through the catalog
-  record RestoredTables(BackupSummary summary, List<ChangedPolicy> policies) {}
 
   record Part(BackupArchive archive, @Nullable String next) {}
 
@@ -65,7 +64,7 @@ final class BackupRepository {
   }
 
   /// Closing the connection without a commit discards a dry run or a failed restore.
-  RestoredTables write(BackupArchive archive, RestoreBackup request) {
+  RestoreReport write(BackupArchive archive, RestorePlan plan, KeyRing keys, Instant now) {
     try (var connection = database.connect()) {
       begin(connection, Connection.TRANSACTION_READ_COMMITTED);
       var cluster = cluster(connection);
@@ -76,12 +75,15 @@ final class BackupRepository {
       }
       var written = new ArrayList<TableRows>();
       var skipped = new ArrayList<String>();
-      var warnings = new ArrayList<String>();
-      var policies = new ArrayList<ChangedPolicy>();
+      var policies = new ArrayList<String>();
+      var identities = new IdentityRestore(plan);
+      BackupPage page = null;
       for (var dump : archive.schemas()) {
         if (dump.feature().equals(PolicyBackup.FEATURE) && dump.version() <= PolicyBackup.VERSION) {
-          policies.addAll(PolicyBackup.plan(connection, dump, request, warnings));
+          policies.addAll(PolicyBackup.plan(connection, dump, plan));
           written.add(new TableRows(dump.feature() + ".policy", policies.size()));
+          BucketSettingsBackup.plan(connection, dump, plan);
+          page = PolicyBackup.findPage(dump).orElse(null);
           continue;
         }
         var scope =
@@ -89,18 +91,32 @@ final class BackupRepository {
                 .orElseThrow(
                     () -> BackupArchive.newerVersion("it contains schema " + dump.feature()));
         var tables = new SchemaTables(connection, scope);
-        if (tables.exists()) {
-          written.addAll(tables.restore(dump));
-        } else {
+        if (!tables.exists()) {
           skipped.add(dump.feature());
+          continue;
         }
+        if (dump.feature().equals(BackupScope.ACCESS)) {
+          tables.strings(LOCK_IDENTITIES);
+          tables.lock(dump);
+          written.addAll(identities.restoreIdentities(tables, dump, keys, now));
+        } else {
+          tables.lock(dump);
+          written.addAll(identities.restoreQuotas(tables, dump));
+        }
+        written.addAll(tables.restore(dump, plan));
       }
-      if (!request.dryRun()) {
+      plan.conclude();
+      if (!plan.request().dryRun()) {
         connection.commit();
       }
-      var names = policies.stream().map(ChangedPolicy::name).toList();
-      return new RestoredTables(
-          new BackupSummary(archive.createdAt(), written, skipped, names, warnings), policies);
+      return new RestoreReport(
+          new BackupSummary(archive.createdAt(), written, skipped),
+          plan.differences(),
+          policies,
+          plan.warnings(),
+          plan.refusals(),
+          plan.review(),
+          page);
     } catch (SQLException e) {
       throw translate("restore", e);
     }

@@ -14,31 +14,29 @@ import java.util.Optional;
 /// @param defaultRule applies to the tables that `rules` does not name
 @Pure
 record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule> rules) {
+  static final String ACCESS = "access";
   static final String CATALOG = "catalog";
+  static final String ONLY_LISTED = "a restore does not change this setting";
 
   private static final String ORIGIN_NOT_REMOVED =
       "origin_id NOT IN (SELECT origin_id FROM origin WHERE state = 'removed')";
 
   static final List<BackupScope> ALL =
       List.of(
-          // A restore must neither lock anybody out nor undo a revocation.
+          // Records of revocations and removals are merged, so that a restore undoes none.
           new BackupScope(
-              "access",
+              ACCESS,
               new Replace(),
               Map.ofEntries(
-                  Map.entry("app_user", new AddMissing("true")),
-                  Map.entry(
-                      "credential",
-                      new AddMissing("id NOT IN (SELECT id FROM access.revoked_credential)")),
-                  Map.entry(
-                      "user_password",
-                      new AddMissing("id NOT IN (SELECT id FROM access.revoked_credential)")),
+                  Map.entry("app_user", new Planned()),
+                  Map.entry("credential", new Planned()),
+                  Map.entry("user_password", new Planned()),
                   Map.entry("credential_use", new AddMissing("true")),
                   Map.entry("revoked_credential", new AddMissing("true")),
                   Map.entry("temporary_key_revocation", new AddMissing("true")),
-                  Map.entry("identity_user", unlessRemoved("user")),
-                  Map.entry("identity_group", unlessRemoved("group")),
-                  Map.entry("identity_policy", unlessRemoved("policy")),
+                  Map.entry("identity_user", new Planned()),
+                  Map.entry("identity_group", new Planned()),
+                  Map.entry("identity_policy", new Planned()),
                   Map.entry("removed_identity", new AddMissing("true")),
                   Map.entry("declared_user", new AddMissing("true")),
                   Map.entry("bootstrap", new AddMissing("true")),
@@ -65,11 +63,39 @@ record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule>
               new Omit(),
               Map.of(
                   "origin_secret", new AddMissing(ORIGIN_NOT_REMOVED),
-                  "user_quota", new AddMissing("true"),
+                  "user_quota", new Planned(),
+                  "origin_definition", new ListOnly(),
+                  "tree", new ListOnly(),
+                  "notification_target", new ListOnly(),
                   "health_override",
                       new AddMissing(ORIGIN_NOT_REMOVED + " AND expires_at > now()"))));
 
+  private static final Map<String, Listing> LISTINGS =
+      Map.of(
+          "alert.rule", new Listing("alert-rule", "name", ONLY_LISTED),
+          "alert.channel", new Listing("alert-channel", "name", ONLY_LISTED),
+          "alert.silence", new Listing("silence", "id", ONLY_LISTED),
+          "catalog.origin_secret",
+              new Listing("origin-credentials", "origin_id", "they were replaced or removed since"),
+          "catalog.health_override",
+              new Listing("health-override", "origin_id", "it has expired or was replaced"),
+          "catalog.origin_definition", new Listing("origin", "origin_id", ONLY_LISTED),
+          "catalog.tree", new Listing("tree", "name", ONLY_LISTED),
+          "catalog.notification_target", new Listing("event-target", "name", ONLY_LISTED));
+
+  /// How the differences in a table of settings are reported.
+  ///
+  /// @param key the column that names a row
+  /// @param reasonToKeep why a saved row may not return
+  record Listing(String kind, String key, String reasonToKeep) {}
+
   sealed interface TableRule {}
+
+  /// [IdentityRestore] decides on each row.
+  record Planned() implements TableRule {}
+
+  /// The table is backed up and compared, but its feature must check and carry out any change.
+  record ListOnly() implements TableRule {}
 
   /// The table is not backed up.
   record Omit() implements TableRule {}
@@ -90,9 +116,8 @@ record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule>
   /// @param source columns that name the cause of a row; the busiest causes lose their rows first
   record MergeLog(String order, String source) implements TableRule {}
 
-  private static TableRule unlessRemoved(String kind) {
-    return new AddMissing(
-        "name NOT IN (SELECT name FROM access.removed_identity WHERE kind = '" + kind + "')");
+  Optional<Listing> listingOf(String table) {
+    return Optional.ofNullable(LISTINGS.get(feature + "." + table));
   }
 
   TableRule ruleFor(String table) {

@@ -17,8 +17,10 @@ import io.kintsugi.contract.metadata.BackupContract.BackupFile;
 import io.kintsugi.contract.metadata.BackupContract.BackupSummary;
 import io.kintsugi.contract.metadata.BackupContract.MetricsPart;
 import io.kintsugi.contract.metadata.BackupContract.RestoreBackup;
+import io.kintsugi.contract.metadata.BackupContract.RestoreReport;
 import io.kintsugi.contract.metadata.BackupContract.TableRows;
 import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VirtualThreads;
@@ -133,7 +135,7 @@ public final class BackupVerticle extends FeatureVerticle<BackupVerticle.Setting
 
   private BackupFile encode(BackupArchive archive, @Nullable String next, List<String> skipped) {
     var tables = archive.schemas().stream().flatMap(dump -> rowsOf(dump).stream()).toList();
-    var summary = new BackupSummary(archive.createdAt(), tables, skipped, List.of(), List.of());
+    var summary = new BackupSummary(archive.createdAt(), tables, skipped);
     return onWorker(() -> new BackupFile(summary, archive.encode(keys()), next));
   }
 
@@ -143,37 +145,62 @@ public final class BackupVerticle extends FeatureVerticle<BackupVerticle.Setting
         .toList();
   }
 
-  private BackupSummary restore(RuntimeEnvironment env, RestoreBackup request) {
+  private RestoreReport restore(RuntimeEnvironment env, RestoreBackup request) {
     var archive = onWorker(() -> BackupArchive.decode(request.content(), keys()));
     var history = archive.find(HistoryBackup.FEATURE).orElse(null);
     if (history != null && history.version() > HistoryBackup.VERSION) {
       throw BackupArchive.newerVersion("its metrics history has a newer format");
     }
     var tables = archive.without(HistoryBackup.FEATURE);
-    var summary =
+    var report =
         request.dryRun() || tables.schemas().isEmpty()
-            ? onWorker(() -> repository().write(tables, request).summary())
+            ? planTables(env, tables, new RestorePlan(request))
             : new JournaledWriter(env.bus())
-                .write(() -> async(() -> restoreTables(env, tables, request)))
+                .write(() -> async(() -> restoreTables(env, tables, new RestorePlan(request))))
                 .await();
-    return history == null ? summary : restoreHistory(env, history, request.dryRun(), summary);
+    return history == null
+        ? report
+        : report.withSummary(restoreHistory(env, history, request.dryRun(), report.summary()));
   }
 
-  private BackupSummary restoreTables(
-      RuntimeEnvironment env, BackupArchive archive, RestoreBackup request) {
+  /// Fills the plan, and commits the tables unless this is a dry run.
+  private RestoreReport planTables(
+      RuntimeEnvironment env, BackupArchive archive, RestorePlan plan) {
     var now = env.clock().instant();
-    onWorker(() -> RestoredPoolChange.find(archive, now, request.accepted()))
-        .ifPresent(change -> env.bus().call(OriginRegistryContract.CHECK_POOL_CHANGE, change));
-    var restored = onWorker(() -> repository().write(archive, request));
-    var summary = restored.summary();
-    LOG.warn("Backup restored createdAt={}", summary.createdAt());
+    var accepted = plan.request().accepted();
+    // The registry names one risk at a time.
+    for (boolean checked = false; !checked; ) {
+      var assumed = accepted;
+      try {
+        onWorker(() -> RestoredPoolChange.find(archive, now, assumed))
+            .ifPresent(change -> env.bus().call(OriginRegistryContract.CHECK_POOL_CHANGE, change));
+        checked = true;
+      } catch (KintsugiException e) {
+        var risk = Risk.refusedBy(e);
+        if (risk == null || accepted.contains(risk) || !plan.request().dryRun()) {
+          throw e;
+        }
+        plan.require(risk, e.text());
+        accepted = accepted.with(risk);
+      }
+    }
+    return onWorker(() -> repository().write(archive, plan, keys(), now));
+  }
+
+  private RestoreReport restoreTables(
+      RuntimeEnvironment env, BackupArchive archive, RestorePlan plan) {
+    var report = planTables(env, archive, plan);
     env.bus().publish(AccessContract.CREDENTIALS_CHANGED, new CredentialsChanged());
     try {
-      restored.policies().forEach(policy -> PolicyBackup.restore(env.bus(), policy));
+      plan.runSteps(env.bus());
     } finally {
-      env.bus().publish(BackupContract.BACKUP_RESTORED, summary);
+      env.bus().publish(BackupContract.BACKUP_RESTORED, report.summary());
     }
-    return summary;
+    LOG.warn(
+        "Backup restored createdAt={} differences={}",
+        archive.createdAt(),
+        report.differences().size());
+    return report;
   }
 
   /// The tables are committed by now, so a failure is reported as a skipped schema.
@@ -190,8 +217,7 @@ public final class BackupVerticle extends FeatureVerticle<BackupVerticle.Setting
       LOG.warn("Metrics history not restored cause=\"{}\"", e.getMessage());
       skipped.add(dump.feature());
     }
-    return new BackupSummary(
-        summary.createdAt(), tables, skipped, summary.changedPolicies(), summary.warnings());
+    return new BackupSummary(summary.createdAt(), tables, skipped);
   }
 
   /// Admits one call at a time, because each holds a whole backup in memory.

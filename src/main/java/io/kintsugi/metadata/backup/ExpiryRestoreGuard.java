@@ -3,7 +3,6 @@ package io.kintsugi.metadata.backup;
 import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.contract.retention.RetentionRule;
-import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.contract.risk.Risk;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -40,14 +39,13 @@ final class ExpiryRestoreGuard {
 
   private final Connection connection;
   private final boolean disable;
-  private final AcceptedRisks accepted;
+  private final RestorePlan plan;
   private final List<String> findings = new ArrayList<>();
 
-  /// @param disable whether such rules return disabled, and longer history periods stay
-  ExpiryRestoreGuard(Connection connection, boolean disable, AcceptedRisks accepted) {
+  ExpiryRestoreGuard(Connection connection, RestorePlan plan) {
     this.connection = connection;
-    this.disable = disable;
-    this.accepted = accepted;
+    this.plan = plan;
+    disable = plan.request().disableExpiry();
   }
 
   /// Spares decoding and checking the rules of an empty bucket.
@@ -107,18 +105,18 @@ final class ExpiryRestoreGuard {
     return disable ? currentMillis : savedMillis;
   }
 
-  /// Throws the gate's refusal, or reports what the reviews have found.
-  void conclude(List<String> warnings) {
+  /// Adds what the reviews have found to the plan.
+  void conclude() {
     if (!findings.isEmpty() && !disable) {
       int unnamed = findings.size() - MAX_NAMED;
-      accepted.require(
+      plan.require(
           Risk.OBJECT_EXPIRY,
           "The backup brings back expiry settings that delete existing data. %s%s. Expired objects can be restored for seven days, history cannot. To keep everything, restore with expiry disabled."
               .formatted(
                   String.join(". ", findings.stream().limit(MAX_NAMED).toList()),
                   unnamed > 0 ? ", and there are " + unnamed + " more" : ""));
     }
-    findings.forEach(finding -> warnings.add(finding + "."));
+    findings.forEach(finding -> plan.warn(finding + "."));
   }
 
   private void addFinding(String outcomeIfDisabled, String finding) {

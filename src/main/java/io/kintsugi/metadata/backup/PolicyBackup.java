@@ -1,24 +1,29 @@
 package io.kintsugi.metadata.backup;
 
+import io.kintsugi.common.authorization.BucketPolicyParser;
 import io.kintsugi.common.journal.StoredPolicyCodec;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
 import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
-import io.kintsugi.contract.metadata.BackupContract.RestoreBackup;
+import io.kintsugi.contract.metadata.BackupContract.BackupPage;
+import io.kintsugi.contract.metadata.BackupDifference.State;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.metadata.backup.BackupArchive.SchemaDump;
 import io.kintsugi.metadata.backup.BackupArchive.TableDump;
+import io.kintsugi.metadata.backup.RestorePlan.Finding;
+import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /// Backs up the scan, heal, pool and retention policies and the bucket policies.
@@ -29,17 +34,26 @@ import org.jspecify.annotations.Nullable;
 /// name.
 final class PolicyBackup {
   static final String FEATURE = "policies";
-  static final int VERSION = 1;
+  static final int VERSION = 2;
 
+  private static final String PAGE = "page";
   private static final String RETENTION = "retention";
   private static final String BUCKET_POLICY = "bucket-policy";
 
-  /// Tenants decide how large their policies are, so those that exceed this go into further parts.
-  private static final int PAGE_BYTES = 1 << 20;
+  private static final String DELETES_MORE = "the saved policy would delete existing data";
 
-  private static final String OWNER =
+  /// Tenants decide how large their policies are, so those that exceed this go into further parts.
+  static final int PAGE_BYTES = 1 << 20;
+
+  static final String OWNER =
       "WITH owner AS (SELECT name, created, revived_at IS NOT NULL AS revived FROM bucket"
           + " UNION ALL SELECT name, created, false FROM tree),";
+
+  /// Whether `o`, a row of `owner`, is the saved bucket `s`. A revived bucket is not the newer one
+  /// that had its name meanwhile.
+  static final String IS_SAME_BUCKET =
+      "o.created <= s.created + interval '1 millisecond'"
+          + " AND NOT (o.revived AND o.created < s.created - interval '1 millisecond')";
 
   /// Has the policies of the buckets in `page`, where the empty name stands for the global ones.
   private static final String CURRENT =
@@ -60,11 +74,14 @@ final class PolicyBackup {
           + """
           rest AS (
             SELECT o.name AS bucket, ? > coalesce(
-                     sum(256 + coalesce(octet_length(p.json), 0) + coalesce(octet_length(d.content), 0))
+                     sum(512 + coalesce(octet_length(p.json), 0) + coalesce(d.bytes, 0) + coalesce(n.bytes, 0))
                      OVER (ORDER BY o.name ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING), 0) AS fits
               FROM (SELECT name COLLATE "C" FROM owner WHERE name NOT LIKE '.%' UNION SELECT '') o
               LEFT JOIN policy p ON p.name = 'retention/' || o.name
-              LEFT JOIN bucket_document d ON d.bucket = o.name AND d.kind = 'policy'
+              LEFT JOIN (SELECT bucket, sum(octet_length(content)) AS bytes
+                           FROM bucket_document GROUP BY 1) d ON d.bucket = o.name
+              LEFT JOIN (SELECT bucket, sum(256 + octet_length(rule_id || prefix || suffix)) AS bytes
+                           FROM notification_rule GROUP BY 1) n ON n.bucket = o.name
              WHERE o.name >= ?),
           page AS (SELECT bucket FROM rest WHERE fits),
           """
@@ -78,7 +95,6 @@ final class PolicyBackup {
             ) possible USING (kind, bucket) WHERE bucket IN (SELECT bucket FROM page)) p
           """;
 
-  /// A revived bucket does not get the policies of a newer one that had its name meanwhile.
   private static final String CHANGED =
       OWNER
           + """
@@ -88,16 +104,17 @@ final class PolicyBackup {
           + CURRENT
           + """
           SELECT s.kind, s.bucket, coalesce(s.content, unset.content), coalesce(c.version, 0),
-                 s.bucket <> '' AND site_write_fence(s.bucket) <> 'OPEN'
+                 s.bucket <> '' AND site_write_fence(s.bucket) <> 'OPEN',
+                 coalesce(c.content, unset.content),
+                 EXISTS (SELECT FROM site_bucket WHERE name = s.bucket AND names_peers IS NOT NULL)
             FROM page s LEFT JOIN current c USING (kind, bucket)
             LEFT JOIN (SELECT 'retention' AS kind, (?::jsonb - 'version')::text AS content) unset
                  USING (kind)
            WHERE coalesce(s.content, unset.content) IS DISTINCT FROM coalesce(c.content, unset.content)
-             AND (s.bucket = '' OR EXISTS (SELECT FROM owner o WHERE o.name = s.bucket
-                    AND o.created <= s.created + interval '1 millisecond'
-                    AND NOT (o.revived AND o.created < s.created - interval '1 millisecond')))
+             AND (s.bucket = '' OR EXISTS (SELECT FROM owner o WHERE o.name = s.bucket AND %s))
            ORDER BY 1, 2
-          """;
+          """
+              .formatted(IS_SAME_BUCKET);
 
   /// Finds a bucket without rules of its own that is not in this part of the backup.
   private static final String UNKNOWN_BUCKET =
@@ -108,12 +125,49 @@ final class PolicyBackup {
           WHERE s.bucket = b.name AND b.created <= s.created + interval '1 millisecond')
       """;
 
+  private static final String NEWER_POOL_POLICY =
+      """
+      SELECT name FROM policy WHERE name = 'pool' AND (
+        SELECT bool_or(bucket = '') AND NOT bool_or(kind = 'pool')
+          FROM json_to_recordset(?::json) AS s(kind text, bucket text))
+      """;
+
   /// A policy whose saved content differs from the current one.
   ///
   /// @param bucket empty for a global policy
   /// @param content null for a bucket policy that is to be removed
   /// @param currentVersion 0 if the policy does not exist now
-  record ChangedPolicy(String kind, String bucket, @Nullable String content, long currentVersion) {
+  /// @param namesPeers whether the bucket's rules name users of the other site, until they are set
+  private record ChangedPolicy(
+      String kind,
+      String bucket,
+      @Nullable String content,
+      long currentVersion,
+      @Nullable String currentContent,
+      boolean namesPeers) {
+    Finding toFinding() {
+      if (kind.equals(BUCKET_POLICY)) {
+        var detail =
+            PolicyStatements.of(content).describeChangeFrom(PolicyStatements.of(currentContent));
+        return new Finding(kind, bucket, State.of(content, currentContent), detail);
+      }
+      return new Finding(
+          kind.equals(RETENTION) ? "expiry-policy" : kind + "-policy",
+          bucket,
+          currentVersion == 0 ? State.MISSING : State.CHANGED,
+          DifferenceText.ofFields(toFields(content), toFields(currentContent)));
+    }
+
+    private static JsonObject toFields(@Nullable String json) {
+      var fields = new JsonObject(Objects.requireNonNullElse(json, "{}"));
+      fields.remove("document");
+      return fields;
+    }
+
+    ChangedPolicy withContent(String value) {
+      return new ChangedPolicy(kind, bucket, value, currentVersion, currentContent, namesPeers);
+    }
+
     String name() {
       return bucket.isEmpty() ? kind : kind + "/" + bucket;
     }
@@ -130,31 +184,50 @@ final class PolicyBackup {
       try (var row = statement.executeQuery()) {
         row.next();
         var table = new TableDump("policy", row.getLong(1), row.getString(2));
-        schemas.add(new SchemaDump(FEATURE, VERSION, List.of(table)));
-        return row.getString(3);
+        var next = row.getString(3);
+        var settings = BucketSettingsBackup.dump(connection, new BackupPage(first, next));
+        var range = JsonArray.of(JsonObject.of("first", first, "next", next));
+        var page = new TableDump(PAGE, 1, range.encode());
+        schemas.add(new SchemaDump(FEATURE, VERSION, List.of(table, settings, page)));
+        return next;
       }
     }
   }
 
-  /// Returns the changes to make, in an order in which an interruption exposes no bucket to the
-  /// global expiry rules: buckets get their own rules before these change, and lose them after.
-  /// Blocks, and throws the refusal of [ExpiryRestoreGuard].
-  ///
-  /// @param warnings receives the deviations from the backup that [ExpiryRestorePolicy] requires
-  static List<ChangedPolicy> plan(
-      Connection connection, SchemaDump dump, RestoreBackup request, List<String> warnings)
+  /// Releases up to 1.0.0-rc.3 did not record the range of a page.
+  static Optional<BackupPage> findPage(SchemaDump dump) {
+    return dump.find(PAGE)
+        .map(table -> new JsonArray(table.json()).getJsonObject(0))
+        .map(row -> new BackupPage(row.getString("first"), row.getString("next")));
+  }
+
+  /// Returns the range of the buckets in a page. It has no end if the page is far from full.
+  static BackupPage estimatePage(SchemaDump dump) {
+    var json = dump.tables().getFirst().json();
+    var names =
+        new JsonArray(json)
+            .stream().map(row -> ((JsonObject) row).getString("bucket")).sorted().toList();
+    return names.isEmpty()
+        ? new BackupPage("", "")
+        : new BackupPage(names.getFirst(), json.length() < PAGE_BYTES / 4 ? null : names.getLast());
+  }
+
+  /// Plans the changes, in an order in which an interruption exposes no bucket to the global expiry
+  /// rules: buckets get their own rules before these change, and lose them after. Returns the names
+  /// of the policies that change. Blocks.
+  static List<String> plan(Connection connection, SchemaDump dump, RestorePlan plan)
       throws SQLException {
-    var guard = new ExpiryRestoreGuard(connection, request.disableExpiry(), request.accepted());
-    var first = new ArrayList<ChangedPolicy>();
-    var last = new ArrayList<ChangedPolicy>();
+    var guard = new ExpiryRestoreGuard(connection, plan);
+    var first = new ArrayList<Change>();
+    var last = new ArrayList<Change>();
     var global = loadRetention(connection, RETENTION);
-    for (var policy : findChanged(connection, dump, warnings)) {
+    for (var policy : findChanged(connection, dump, plan)) {
       var json = policy.kind().equals(RETENTION) ? policy.content() : null;
       boolean isGlobal = policy.bucket().isEmpty();
       boolean hasOwnRules =
           json != null && !isGlobal && !new JsonObject(json).getJsonArray("rules").isEmpty();
       if (json == null || (hasOwnRules && !guard.hasContent(policy.bucket()))) {
-        first.add(policy);
+        first.add(new Change(policy.toFinding(), policy, true));
         continue;
       }
       var saved = decodeUnversioned(json);
@@ -165,7 +238,7 @@ final class PolicyBackup {
         var unknown = queryText(connection, UNKNOWN_BUCKET, dump.tables().getFirst().json());
         global = ExpiryRestorePolicy.forGlobal(saved, current, unknown != null);
         if (!global.rules().equals(saved.rules())) {
-          warnings.add(
+          plan.warn(
               "Global expiry rules return disabled, because they would also delete from bucket %s. Enable them with 'kintsugi expiry add ID --prefix PREFIX --set FIELD=VALUE'."
                   .formatted(unknown));
         }
@@ -176,21 +249,66 @@ final class PolicyBackup {
       } else {
         target = ExpiryRestorePolicy.forBucketWithoutRules(saved, current, global);
         if (!target.rules().isEmpty()) {
-          warnings.add(
+          plan.warn(
               "Bucket %s keeps its later expiry rules, disabled, because the global ones would otherwise delete from it."
                   .formatted(policy.bucket()));
         }
       }
-      if (!target.equals(current)) {
-        var content = StoredPolicyCodec.encode(target);
-        var change =
-            new ChangedPolicy(RETENTION, policy.bucket(), content, policy.currentVersion());
-        (hasOwnRules ? first : last).add(change);
+      if (target.equals(current)) {
+        if (!saved.equals(current)) {
+          plan.keep(policy.toFinding(), DELETES_MORE);
+        }
+      } else {
+        var next = policy.withContent(StoredPolicyCodec.encode(target));
+        (hasOwnRules ? first : last)
+            .add(new Change(policy.toFinding(), next, target.equals(saved)));
       }
     }
-    guard.conclude(warnings);
+    guard.conclude();
     first.addAll(last);
-    return first;
+    listNewerPoolPolicy(connection, dump, plan);
+    return first.stream()
+        .filter(change -> add(change, plan))
+        .map(change -> change.next().name())
+        .toList();
+  }
+
+  /// @param exact whether `next` is what the backup has
+  private record Change(Finding finding, ChangedPolicy next, boolean exact) {}
+
+  private static boolean add(Change change, RestorePlan plan) {
+    var next = change.next();
+    if (change.exact()) {
+      return plan.restoreLater(change.finding(), widensAccess(next), bus -> restore(bus, next));
+    }
+    plan.restorePartlyLater(
+        change.finding(), "except where " + DELETES_MORE, bus -> restore(bus, next));
+    return true;
+  }
+
+  /// A block can cancel a public policy, and does not cancel the private one that replaces it.
+  private static boolean widensAccess(ChangedPolicy policy) {
+    if (!policy.kind().equals(BUCKET_POLICY)) {
+      return false;
+    }
+    var saved = PolicyStatements.of(policy.content());
+    return policy.namesPeers()
+        || saved.widens(PolicyStatements.of(policy.currentContent()))
+        || (!saved.allows().isEmpty()
+            && isPublic(policy.bucket(), policy.currentContent())
+            && !isPublic(policy.bucket(), policy.content()));
+  }
+
+  private static boolean isPublic(String bucket, @Nullable String policy) {
+    return policy != null && BucketPolicyParser.parse(bucket, policy).isPublic();
+  }
+
+  /// Without a row, the configuration file decides, and no call leads back to that.
+  private static void listNewerPoolPolicy(Connection connection, SchemaDump dump, RestorePlan plan)
+      throws SQLException {
+    if (queryText(connection, NEWER_POOL_POLICY, dump.tables().getFirst().json()) != null) {
+      plan.keep(new Finding("pool-policy", "", State.ONLY_HERE, ""), RestorePlan.NEWER);
+    }
   }
 
   private static RetentionPolicy loadRetention(Connection connection, String name)
@@ -214,7 +332,7 @@ final class PolicyBackup {
   }
 
   private static List<ChangedPolicy> findChanged(
-      Connection connection, SchemaDump dump, List<String> warnings) throws SQLException {
+      Connection connection, SchemaDump dump, RestorePlan plan) throws SQLException {
     try (var statement = connection.prepareStatement(CHANGED)) {
       statement.setString(1, dump.tables().getFirst().json());
       statement.setString(2, StoredPolicyCodec.encode(RetentionPolicy.DEFAULT));
@@ -223,9 +341,14 @@ final class PolicyBackup {
         while (rows.next()) {
           var policy =
               new ChangedPolicy(
-                  rows.getString(1), rows.getString(2), rows.getString(3), rows.getLong(4));
+                  rows.getString(1),
+                  rows.getString(2),
+                  rows.getString(3),
+                  rows.getLong(4),
+                  rows.getString(6),
+                  rows.getBoolean(7));
           if (rows.getBoolean(5)) {
-            warnings.add(policy.name() + " is skipped, because only the primary site can set it.");
+            plan.keep(policy.toFinding(), RestorePlan.REPLICATED);
           } else {
             changed.add(policy);
           }
@@ -235,11 +358,15 @@ final class PolicyBackup {
     }
   }
 
-  static void restore(MessageBus bus, ChangedPolicy policy) {
+  private static void restore(MessageBus bus, ChangedPolicy policy) {
     if (policy.kind().equals(BUCKET_POLICY)) {
       bus.call(
           CatalogAttributeContract.SET_BUCKET_DOCUMENT,
-          new SetBucketDocument(policy.bucket(), BucketDocumentKind.POLICY, policy.content()));
+          new SetBucketDocument(
+              policy.bucket(),
+              BucketDocumentKind.POLICY,
+              policy.content(),
+              Objects.requireNonNullElse(policy.currentContent(), "")));
       return;
     }
     var json = new JsonObject(Objects.requireNonNull(policy.content()));

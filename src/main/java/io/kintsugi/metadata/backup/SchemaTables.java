@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.backup;
 
+import static java.util.stream.Collectors.groupingBy;
 import static java.util.stream.Collectors.joining;
 
 import io.kintsugi.contract.metadata.BackupContract.TableRows;
@@ -7,14 +8,20 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.metadata.backup.BackupArchive.SchemaDump;
 import io.kintsugi.metadata.backup.BackupArchive.TableDump;
 import io.kintsugi.metadata.backup.BackupScope.AddMissing;
+import io.kintsugi.metadata.backup.BackupScope.ListOnly;
 import io.kintsugi.metadata.backup.BackupScope.MergeLog;
 import io.kintsugi.metadata.backup.BackupScope.Omit;
 import io.kintsugi.metadata.backup.BackupScope.Overwrite;
+import io.kintsugi.metadata.backup.BackupScope.Planned;
 import io.kintsugi.metadata.backup.BackupScope.Replace;
+import io.kintsugi.metadata.backup.BackupScope.TableRule;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.SQLException;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 
 /// Dumps and restores the tables of one feature within the caller's transaction. All methods block.
@@ -79,8 +86,13 @@ final class SchemaTables {
     return new SchemaDump(scope.feature(), version(), tables);
   }
 
-  /// Returns the number of rows written to each table.
-  List<TableRows> restore(SchemaDump dump) throws SQLException {
+  TableRule ruleFor(String table) {
+    return scope.ruleFor(table);
+  }
+
+  /// Checks that the schema can take the tables, and makes concurrent changes wait until the
+  /// transaction has ended. Reads continue.
+  void lock(SchemaDump dump) throws SQLException {
     if (dump.version() > version()) {
       throw BackupArchive.newerVersion(
           "schema %s has version %s".formatted(dump.feature(), dump.version()));
@@ -90,8 +102,22 @@ final class SchemaTables {
       if (!known.contains(table.name())) {
         throw incompatible("table " + table.name());
       }
-      // Concurrent changes wait until the restore has committed. Reads continue.
-      update("LOCK TABLE " + qualify(table.name()) + " IN EXCLUSIVE MODE");
+      if (!(scope.ruleFor(table.name()) instanceof ListOnly)) {
+        update("LOCK TABLE " + qualify(table.name()) + " IN EXCLUSIVE MODE");
+      }
+    }
+  }
+
+  /// Restores the locked tables that are not [Planned], and adds their differences to the plan.
+  /// Returns the number of rows written to each.
+  List<TableRows> restore(SchemaDump dump, RestorePlan plan) throws SQLException {
+    var comparisons = new LinkedHashMap<String, TableComparison>();
+    for (var table : dump.tables()) {
+      var listing = scope.listingOf(table.name());
+      if (listing.isPresent()) {
+        comparisons.put(
+            table.name(), new TableComparison(listing.get(), normalize(table), read(table.name())));
+      }
     }
     replace(
         dump.tables().stream()
@@ -101,15 +127,51 @@ final class SchemaTables {
             .toList());
     var written = new ArrayList<TableRows>();
     for (var table : dump.tables()) {
-      long rows =
-          switch (scope.ruleFor(table.name())) {
-            case AddMissing missing -> addMissing(table, missing);
-            case MergeLog log -> merge(table, log);
-            case Replace _, Overwrite _, Omit _ -> table.rows();
-          };
-      written.add(new TableRows(dump.feature() + "." + table.name(), rows));
+      var name = dump.feature() + "." + table.name();
+      switch (scope.ruleFor(table.name())) {
+        case AddMissing missing -> written.add(new TableRows(name, addMissing(table, missing)));
+        case MergeLog log -> written.add(new TableRows(name, merge(table, log)));
+        case Replace _, Overwrite _ -> written.add(new TableRows(name, table.rows()));
+        case Planned _, ListOnly _, Omit _ -> {}
+      }
+    }
+    for (var comparison : comparisons.entrySet()) {
+      comparison.getValue().addTo(plan, read(comparison.getKey()));
     }
     return written;
+  }
+
+  /// Returns the rows of a table as a JSON array.
+  String read(String table) throws SQLException {
+    return strings("SELECT coalesce(json_agg(t), '[]') FROM " + qualify(table) + " t").getFirst();
+  }
+
+  /// Returns saved rows as [#read] would, whatever time zone they were written in.
+  private String normalize(TableDump table) throws SQLException {
+    var sql =
+        "SELECT coalesce(json_agg(t), '[]') FROM json_populate_recordset(NULL::%s, ?::json) t";
+    return strings(sql.formatted(qualify(table.name())), table.json()).getFirst();
+  }
+
+  /// Inserts rows, or changes some columns of those that exist.
+  void upsert(String table, String key, List<String> updatedColumns, List<JsonObject> rows)
+      throws SQLException {
+    var assignments =
+        updatedColumns.stream()
+            .map(column -> quote(column) + " = excluded." + quote(column))
+            .collect(joining(", "));
+    var onConflict =
+        " ON CONFLICT (%s) DO %s"
+            .formatted(quote(key), assignments.isEmpty() ? "NOTHING" : "UPDATE SET " + assignments);
+    // Rows of an earlier release have fewer columns, and get the defaults of the others.
+    for (var alike : rows.stream().collect(groupingBy(JsonObject::fieldNames)).values()) {
+      var dump = new TableDump(table, alike.size(), new JsonArray(alike).encode());
+      update(insertStatement(dump, columns(dump)) + onConflict, dump.json());
+    }
+  }
+
+  void delete(String table, String keyExpression, String key) throws SQLException {
+    update("DELETE FROM %s WHERE %s = ?".formatted(qualify(table), keyExpression), key);
   }
 
   private void replace(List<TableDump> tables) throws SQLException {
@@ -231,7 +293,7 @@ final class SchemaTables {
   }
 
   /// Returns all values of the result, row by row.
-  private List<String> strings(String sql, String... parameters) throws SQLException {
+  List<String> strings(String sql, String... parameters) throws SQLException {
     try (var statement = connection.prepareStatement(sql);
         var rows = bind(statement, parameters).executeQuery()) {
       var values = new ArrayList<String>();

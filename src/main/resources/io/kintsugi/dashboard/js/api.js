@@ -85,7 +85,7 @@ function parseJson(text) {
 export const pendingRisk = createStore(null);
 
 /** Resolves to whether the user accepts the risk. A second question declines the first. */
-function askAboutRisk(risk, consequence) {
+export function askAboutRisk(risk, consequence) {
   pendingRisk.get()?.answer(false);
   return new Promise((resolve) => {
     function answer(accepted) {

@@ -21,8 +21,11 @@ import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.metadata.BackupContract;
 import io.kintsugi.contract.metadata.BackupContract.BackupSummary;
 import io.kintsugi.contract.metadata.BackupContract.CreateBackup;
+import io.kintsugi.contract.metadata.BackupContract.Refusal;
 import io.kintsugi.contract.metadata.BackupContract.RestoreBackup;
+import io.kintsugi.contract.metadata.BackupContract.RestoreReport;
 import io.kintsugi.contract.metadata.BackupContract.TableRows;
+import io.kintsugi.contract.metadata.BackupDifference.Action;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.retention.RetentionContract;
@@ -51,6 +54,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -62,6 +66,16 @@ class BackupVerticleIT {
   private static final long HOUR_MILLIS = 3_600_000;
   private static final String USERS =
       "SELECT string_agg(name, ' ' ORDER BY name) FROM access.app_user";
+  private static final String IDENTITIES =
+      """
+      SELECT string_agg(line, E'\\n' ORDER BY line) FROM (
+        SELECT u::text FROM access.app_user u WHERE name <> 'admin'
+        UNION ALL SELECT u::text FROM access.identity_user u
+        UNION ALL SELECT g::text FROM access.identity_group g
+        UNION ALL SELECT p::text FROM access.identity_policy p
+        UNION ALL SELECT c::text FROM access.credential c
+        UNION ALL SELECT q::text FROM user_quota q) lines (line)
+      """;
 
   private final Vertx vertx = Vertx.vertx();
   private final TestBusClient client = TestBusClient.deploy(vertx);
@@ -106,11 +120,12 @@ class BackupVerticleIT {
     assertThat(backup)
         .startsWith("kintsugi-backup version=5 cluster=c1 ")
         .doesNotContain("hunter2");
-    sql("DELETE FROM access.app_user; INSERT INTO access.app_user VALUES ('later', '{}')");
+    loseIdentities();
+    sql("INSERT INTO access.app_user VALUES ('later', '{}')");
 
     var dryRun = client.request(BackupContract.RESTORE_BACKUP, restoring(backup, true));
-    assertThat(dryRun.tables()).contains(new TableRows("access.app_user", 2));
-    assertThat(sql(USERS)).isEqualTo("later");
+    assertThat(dryRun.summary().tables()).contains(new TableRows("access.app_user", 1));
+    assertThat(sql(USERS)).isEqualTo("admin later");
 
     assertThat(restore(backup)).isEqualTo(dryRun);
     assertThat(sql(USERS)).isEqualTo("admin later zoë");
@@ -141,33 +156,236 @@ class BackupVerticleIT {
   void restoreDoesNotReviveRevokedCredential() throws Exception {
     var backup = backup();
     sql("DELETE FROM access.credential; INSERT INTO access.revoked_credential VALUES ('k1')");
-    assertThat(restore(backup).tables()).contains(new TableRows("access.credential", 0));
+    assertThat(restore(backup).summary().tables()).contains(new TableRows("access.credential", 0));
     assertThat(sql("SELECT count(*) FROM access.credential")).isEqualTo("0");
     assertThat(sql("SELECT id FROM access.revoked_credential")).isEqualTo("k1");
   }
 
   @Test
-  void restoreAddsLostGroupsAndPoliciesButRevivesNoRemovedRights() throws Exception {
+  void emptyStoreGetsEverythingBackInOneStep() throws Exception {
+    addAnn();
+    var original = sql(IDENTITIES);
+    var backup = backup();
+    loseIdentities();
+
+    assertThat(restore(backup).differences()).allMatch(each -> each.action() == Action.RESTORE);
+    assertThat(sql(IDENTITIES)).isEqualTo(original);
+    assertThat(restore(backup).differences()).isEmpty();
+  }
+
+  @Test
+  void dryRunListsWhatTheRestoreThenReturns() throws Exception {
+    addAnn();
+    var original = sql(IDENTITIES);
+    var backup = backup();
     sql(
         """
-        INSERT INTO access.app_user VALUES ('gone', '{}');
-        INSERT INTO access.identity_policy VALUES ('lost', '{}'), ('removed', '{}');
-        INSERT INTO access.identity_group VALUES ('lost', false, '{}', '{}'), ('removed', false, '{}', '{}');
-        INSERT INTO access.identity_user VALUES ('zoë', false, '{removed}', '{lost}'), ('gone', false, '{}', '{lost}')
+        UPDATE access.app_user SET permissions = '{admin}' WHERE name = 'ann';
+        UPDATE access.identity_user SET groups = '{}';
+        DELETE FROM access.identity_group; DELETE FROM access.identity_policy WHERE name = 'logs';
+        INSERT INTO access.removed_identity VALUES ('group', 'staff'), ('policy', 'logs');
+        UPDATE user_quota SET max_bytes = 9000
+        """);
+    var changed = sql(IDENTITIES);
+
+    var dryRun = client.request(BackupContract.RESTORE_BACKUP, restoring(backup, true));
+    assertThat(list(dryRun))
+        .containsExactly(
+            "access-policy logs missing restore",
+            "group staff missing restore widens",
+            "user ann changed restore",
+            "user ann changed restore widens",
+            "user-quota ann changed restore");
+    assertThat(dryRun.differences().getLast().detail())
+        .isEqualTo("max_bytes: 9.0 kB now, 5.0 kB in the backup");
+    assertThat(dryRun.refusals()).map(Refusal::risk).containsExactly(Risk.WIDER_ACCESS);
+    assertThatThrownBy(() -> restore(backup)).hasMessageContaining("group staff");
+    assertThatThrownBy(() -> restoreAccepting(backup, "other")).hasMessageContaining("dry run");
+    assertThat(sql(IDENTITIES)).isEqualTo(changed);
+
+    assertThat(restoreAccepting(backup, dryRun.review()).differences())
+        .isEqualTo(dryRun.differences());
+    assertThat(sql(IDENTITIES)).isEqualTo(original);
+    assertThat(restore(backup).differences()).isEmpty();
+  }
+
+  /// Each statement takes a right away, or adds a restriction.
+  private static final List<String> WITHDRAWALS =
+      List.of(
+          "UPDATE access.app_user SET permissions = '{}' WHERE name = 'zoë'",
+          "UPDATE access.identity_user SET policies = '{}'",
+          "UPDATE access.identity_user SET policies = '{photos,deny}'",
+          "UPDATE access.identity_user SET groups = '{}'",
+          "UPDATE access.identity_group SET disabled = true",
+          "UPDATE access.identity_group SET policies = '{}'",
+          "UPDATE access.identity_group SET policies = '{logs,deny}'",
+          "UPDATE access.identity_policy SET document = replace(document, 'photos/', 'photos/a/')",
+          "UPDATE access.identity_policy SET document = replace(document, 'Allow', 'Deny')",
+          "UPDATE access.credential SET grants = '{}'",
+          "UPDATE access.credential SET expires = now() + interval '1 day'",
+          "DELETE FROM access.credential",
+          "DELETE FROM access.app_user WHERE name = 'ann'",
+          "UPDATE access.identity_group SET permissions = '{admin}'; INSERT INTO access.removed_identity VALUES ('group', 'staff')");
+
+  @Test
+  void withdrawalIsUndoneOnlyIfItsRiskIsAccepted() throws Exception {
+    addAnn();
+    var original = sql(IDENTITIES);
+    var backup = backup();
+    for (var withdrawal : WITHDRAWALS) {
+      sql(withdrawal);
+      var withdrawn = sql(IDENTITIES);
+
+      assertThatThrownBy(() -> restore(backup), withdrawal)
+          .satisfies(e -> assertThat(Risk.refusedBy(e)).isEqualTo(Risk.WIDER_ACCESS));
+      var keeping =
+          new RestoreBackup(backup, false, false, true, null, "admin", AcceptedRisks.NONE);
+      client.request(BackupContract.RESTORE_BACKUP, keeping);
+      assertThat(sql(IDENTITIES)).as(withdrawal).isEqualTo(withdrawn);
+
+      restoreAccepting(backup, null);
+      assertThat(sql(IDENTITIES)).as(withdrawal).isEqualTo(original);
+    }
+  }
+
+  @Test
+  void narrowingNeedsNoAcceptance() throws Exception {
+    addAnn();
+    var original = sql(IDENTITIES);
+    var backup = backup();
+    for (var grant :
+        List.of(
+            "UPDATE access.identity_user SET policies = '{readwrite}'",
+            "UPDATE access.identity_group SET permissions = '{admin}'",
+            "UPDATE access.identity_policy SET document = replace(replace(document, 'photos/', ''), 's3:GetObject', 's3:*') WHERE name = 'photos'",
+            "UPDATE access.credential SET grants = '{\"*\": \"owner\"}'")) {
+      sql(grant);
+      assertThat(restore(backup).differences()).as(grant).isNotEmpty();
+      assertThat(sql(IDENTITIES)).as(grant).isEqualTo(original);
+    }
+  }
+
+  @Test
+  void noAcceptanceRevivesACredentialOrReachesTheNextHolderOfAName() throws Exception {
+    addAnn();
+    var backup = backup();
+    for (var change :
+        List.of(
+            "UPDATE access.credential SET disabled = true",
+            "UPDATE access.credential SET secret = 'rotated'",
+            "UPDATE access.credential SET expires = now() - interval '1 day'",
+            "UPDATE access.identity_user SET disabled = true",
+            "DELETE FROM access.app_user WHERE name = 'ann'; DELETE FROM user_quota; INSERT INTO access.app_user VALUES ('ann', '{}')")) {
+      sql(change);
+      var changed = sql(IDENTITIES);
+      assertThat(restoreAccepting(backup, null).differences())
+          .as(change)
+          .isNotEmpty()
+          .allMatch(each -> each.action() == Action.KEEP && each.reason() != null);
+      assertThat(sql(IDENTITIES)).as(change).isEqualTo(changed);
+    }
+
+    sql("DELETE FROM access.app_user WHERE name = 'zoë'");
+    restoreAccepting(backup, null);
+    restoreAccepting(backup, null);
+    assertThat(sql(USERS)).contains("zoë");
+    assertThat(sql("SELECT count(*) FROM access.credential")).isEqualTo("0");
+  }
+
+  @Test
+  void policyThatAKeyHasGotSinceIsARestriction() throws Exception {
+    var backup = backup();
+    sql("UPDATE access.credential SET policy = '{\"Statement\": []}'");
+
+    assertThat(list(client.request(BackupContract.RESTORE_BACKUP, restoring(backup, true))))
+        .containsExactly("s3-key k1 changed restore widens");
+  }
+
+  @Test
+  void restoreLeavesTheLastAdministratorInPlace() throws Exception {
+    addAnn();
+    var backup = backup();
+    var token =
+        "INSERT INTO access.credential VALUES ('%1$s', 'token', '%1$s', '', '%1$s', '{admin}', '{}', now())";
+    sql("UPDATE access.app_user SET permissions = '{admin}'; " + token.formatted("ann"));
+    var byAnn = new RestoreBackup(backup, false, false, false, null, "ann", AcceptedRisks.NONE);
+
+    assertThat(list(client.request(BackupContract.RESTORE_BACKUP, byAnn)))
+        .contains("user ann changed keep");
+
+    sql(token.formatted("admin"));
+    assertThat(list(client.request(BackupContract.RESTORE_BACKUP, byAnn)))
+        .contains("user ann changed restore");
+  }
+
+  @Test
+  void bucketSettingsAreListedAndOnlyTheSafeOnesReturnUnasked() throws Exception {
+    sql(
+        """
+        INSERT INTO bucket (name, k, m, class, strategy) SELECT unnest('{gone,kept,reused}'::text[]), 1, 1, 'standard', '';
+        INSERT INTO bucket_document VALUES ('kept', 'acl', 'ann;AllUsers=READ'), ('reused', 'acl', 'ann;AllUsers=READ')
         """);
     var backup = backup();
     sql(
         """
-        DELETE FROM access.identity_policy; DELETE FROM access.identity_group;
-        DELETE FROM access.app_user WHERE name = 'gone';
-        UPDATE access.identity_user SET disabled = true, groups = '{}', policies = '{}';
-        INSERT INTO access.removed_identity VALUES ('policy', 'removed'), ('group', 'removed'), ('user', 'gone')
+        DELETE FROM bucket_document;
+        DELETE FROM bucket WHERE name = 'gone';
+        INSERT INTO bucket (name, k, m, class, strategy) VALUES ('later', 1, 1, 'standard', '');
+        UPDATE bucket SET created = now() + interval '1 second' WHERE name = 'reused';
+        UPDATE bucket SET m = 2, quota_bytes = 5, soft_delete_seconds = 60, versioning = 'Enabled';
+        INSERT INTO bucket_document VALUES ('kept', 'public-access-block', 'BlockPublicPolicy'), ('kept', 'policy',
+          '{"Statement": {"Effect": "Deny", "Principal": "*", "Action": "s3:*", "Resource": "arn:aws:s3:::kept/*"}}');
+        INSERT INTO tree (name, definition) VALUES ('files', '{}')
         """);
-    restore(backup);
-    assertThat(sql("SELECT string_agg(name, ' ') FROM access.identity_policy")).isEqualTo("lost");
-    assertThat(sql("SELECT string_agg(name, ' ') FROM access.identity_group")).isEqualTo("lost");
-    assertThat(sql("SELECT string_agg(u::text, ' ') FROM access.identity_user u"))
-        .isEqualTo("(zoë,t,{},{})");
+
+    assertThat(list(client.request(BackupContract.RESTORE_BACKUP, restoring(backup, true))))
+        .containsExactly(
+            "tree files only-here keep",
+            "bucket-policy kept only-here remove widens",
+            "bucket files only-here keep",
+            "bucket gone missing keep",
+            "bucket later only-here keep",
+            "bucket reused changed keep",
+            "bucket-acl kept missing restore widens",
+            "bucket-placement kept changed keep",
+            "bucket-public-access-block kept only-here remove widens",
+            "bucket-quota kept only-here remove",
+            "bucket-soft-delete kept only-here keep",
+            "bucket-versioning kept only-here keep");
+    // No catalog runs here, so the first change that needs it fails.
+    assertThatThrownBy(() -> restoreAccepting(backup, null))
+        .hasMessageContaining(
+            "incomplete: it made 0 of 4 changes and stopped at bucket-quota kept");
+  }
+
+  private void addAnn() throws SQLException {
+    sql(
+        """
+        INSERT INTO access.app_user VALUES ('ann', '{}');
+        INSERT INTO access.identity_policy
+        SELECT name, format('{"Statement": [{"Effect": "%s", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::%s/*"}]}', effect, name)
+          FROM (VALUES ('photos', 'Allow'), ('logs', 'Allow'), ('deny', 'Deny')) p (name, effect);
+        INSERT INTO access.identity_group VALUES ('staff', false, '{}', '{logs}');
+        INSERT INTO access.identity_user VALUES ('ann', false, '{staff}', '{photos}');
+        INSERT INTO user_quota VALUES ('ann', 5000, 100)
+        """);
+  }
+
+  /// Leaves what a new store has.
+  private void loseIdentities() throws SQLException {
+    sql(
+        """
+        TRUNCATE access.app_user, access.used_user_name, access.identity_group, access.identity_policy, user_quota CASCADE;
+        INSERT INTO access.app_user VALUES ('admin', '{admin}')
+        """);
+  }
+
+  private static List<String> list(RestoreReport report) {
+    return report.differences().stream()
+        .map(each ->
+            String.join(" ", each.subject(), each.state().label(), each.action().label())
+                + (each.widensAccess() ? " widens" : ""))
+        .toList();
   }
 
   @Test
@@ -194,7 +412,7 @@ class BackupVerticleIT {
         DELETE FROM access.app_user WHERE name = 'removed';
         TRUNCATE access.user_password
         """);
-    restore(backup);
+    restoreAccepting(backup, null);
     assertThat(sql("SELECT string_agg(user_name, ' ') FROM access.user_password"))
         .isEqualTo("lost");
   }
@@ -210,7 +428,7 @@ class BackupVerticleIT {
         """);
     var backup = backup();
     sql("DELETE FROM access.audit_entry WHERE id = 'important'");
-    assertThat(restore(backup).tables()).contains(new TableRows("access.audit_entry", 1));
+    assertThat(restore(backup).summary().tables()).contains(new TableRows("access.audit_entry", 1));
   }
 
   @Test
@@ -226,7 +444,7 @@ class BackupVerticleIT {
     var backup = backup();
     sql("DELETE FROM access.audit_entry WHERE id = 'important'");
 
-    assertThat(restore(backup).tables()).contains(new TableRows("access.audit_entry", 1));
+    assertThat(restore(backup).summary().tables()).contains(new TableRows("access.audit_entry", 1));
   }
 
   @Test
@@ -267,7 +485,14 @@ class BackupVerticleIT {
         INSERT INTO alert.alert (id, state, severity, source, title, message, action, labels, no_data, created_at)
         SELECT gen_random_uuid(), unnest('{firing,resolved}'::text[]), '', '', '', '', '', '{}', false, now()
         """);
-    restore(backup);
+    var report = restore(backup);
+    assertThat(list(report))
+        .containsExactly(
+            "alert-channel later only-here keep",
+            "alert-channel saved changed restore",
+            "alert-rule Custom only-here keep",
+            "alert-rule OriginDown only-here remove");
+    assertThat(report.toString()).doesNotContain("mistake");
     assertThat(sql("SELECT string_agg(secrets, ' ' ORDER BY name) FROM alert.channel"))
         .isEqualTo("only-copy old");
     assertThat(sql("SELECT string_agg(name, ' ') FROM alert.rule")).isEqualTo("Custom");
@@ -321,17 +546,21 @@ class BackupVerticleIT {
     saveExpiryPolicy("retention", Duration.ofDays(2).toMillis(), "all");
     saveExpiryPolicy("retention/own", 1, "old");
     var backup = backup();
-    sql("DELETE FROM policy; DELETE FROM access.app_user WHERE name <> 'admin'");
+    sql("DELETE FROM policy");
+    loseIdentities();
 
     assertRefused(backup, FailureCode.CONFLICT, "Rule old of bucket own covers 2 existing objects");
     assertRefused(backup, FailureCode.CONFLICT, "audit entries for 2d instead of 400d");
     assertThat(changes).isEmpty();
 
-    var disabling = new RestoreBackup(backup, false, true, AcceptedRisks.NONE);
+    var disabling =
+        new RestoreBackup(backup, false, true, false, null, "admin", AcceptedRisks.NONE);
     assertThat(client.request(BackupContract.RESTORE_BACKUP, disabling).toString())
         .contains("so it returns disabled");
     assertThat(changes.getLast().auditMillis()).isEqualTo(RetentionPolicy.DEFAULT.auditMillis());
-    var accepting = new RestoreBackup(backup, false, false, AcceptedRisks.of(Risk.OBJECT_EXPIRY));
+    var accepting =
+        new RestoreBackup(
+            backup, false, false, false, null, "admin", AcceptedRisks.of(Risk.OBJECT_EXPIRY));
     client.request(BackupContract.RESTORE_BACKUP, accepting);
     assertThat(changes)
         .map(BackupVerticleIT::describe)
@@ -436,7 +665,7 @@ class BackupVerticleIT {
   @Test
   void refusesDamagedNewerAndForeignBackupsWithoutChangingAnything() throws Exception {
     var backup = backup();
-    sql("DELETE FROM access.app_user WHERE name <> 'admin'");
+    loseIdentities();
     int middle = backup.length() / 2;
     var flipped =
         backup.substring(0, middle)
@@ -471,14 +700,14 @@ class BackupVerticleIT {
   void reportsSchemaWhoseFeatureIsNotDeployed() throws Exception {
     var backup = backup();
     sql("DROP SCHEMA access CASCADE");
-    assertThat(restore(backup).skippedSchemas()).containsExactly("access");
+    assertThat(restore(backup).summary().skippedSchemas()).containsExactly("access");
   }
 
   @Test
   void backupWithoutAnalyticsSucceedsAndSaysSo() {
     var file = client.request(BackupContract.CREATE_BACKUP, new CreateBackup(""));
     assertThat(file.summary().skippedSchemas()).containsExactly("analytics");
-    assertThat(restore(file.content()).skippedSchemas()).isEmpty();
+    assertThat(restore(file.content()).summary().skippedSchemas()).isEmpty();
   }
 
   @Test
@@ -490,14 +719,14 @@ class BackupVerticleIT {
     assertThat(history()).isEqualTo(new Summary(3, 14, 1, 10, 0, 0, 0));
 
     deployments.forEach(id -> vertx.undeploy(id).await());
-    assertThat(restore(backup).skippedSchemas()).containsExactly("analytics");
+    assertThat(restore(backup).summary().skippedSchemas()).containsExactly("analytics");
 
     startAnalytics("new");
     ingest(sample(HOUR_MILLIS + 5, 20));
     client.request(BackupContract.RESTORE_BACKUP, restoring(backup, true));
     assertThat(history().count()).isEqualTo(1);
     for (int round = 0; round < 2; round++) {
-      var summary = restore(backup);
+      var summary = restore(backup).summary();
       assertThat(summary.skippedSchemas()).isEmpty();
       assertThat(historyRows(summary)).isEqualTo(2);
       assertThat(history()).isEqualTo(new Summary(3, 24, 1, 20, 0, 0, 0));
@@ -514,7 +743,7 @@ class BackupVerticleIT {
     deployments.forEach(id -> vertx.undeploy(id).await());
 
     startAnalytics("new");
-    long rows = historyRows(restore(backup));
+    long rows = historyRows(restore(backup).summary());
 
     assertThat(rows).isBetween(59_000L, 60_000L);
     assertThat(history().count()).isEqualTo(rows);
@@ -613,14 +842,21 @@ class BackupVerticleIT {
   }
 
   private static RestoreBackup restoring(String backup, boolean dryRun) {
-    return new RestoreBackup(backup, dryRun, false, AcceptedRisks.NONE);
+    return new RestoreBackup(backup, dryRun, false, false, null, "admin", AcceptedRisks.NONE);
   }
 
   private String backup() {
     return client.request(BackupContract.CREATE_BACKUP, new CreateBackup("")).content();
   }
 
-  private BackupSummary restore(String backup) {
+  private RestoreReport restoreAccepting(String backup, @Nullable String review) {
+    var accepted = AcceptedRisks.of(Risk.WIDER_ACCESS);
+    return client.request(
+        BackupContract.RESTORE_BACKUP,
+        new RestoreBackup(backup, false, false, false, review, "admin", accepted));
+  }
+
+  private RestoreReport restore(String backup) {
     return client.request(BackupContract.RESTORE_BACKUP, restoring(backup, false));
   }
 

@@ -10,8 +10,10 @@ import io.kintsugi.contract.metadata.BackupContract.ConfirmKeyCopy;
 import io.kintsugi.contract.metadata.BackupContract.CreateBackup;
 import io.kintsugi.contract.metadata.BackupContract.GetClusterKeyState;
 import io.kintsugi.contract.metadata.BackupContract.RestoreBackup;
+import io.kintsugi.contract.metadata.BackupContract.RestoreReport;
 import io.kintsugi.contract.metadata.BackupContract.RetireKeys;
 import io.kintsugi.contract.metadata.BackupContract.RotateClusterKey;
+import io.kintsugi.contract.metadata.BackupDifference;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.RpcMethod;
@@ -23,7 +25,6 @@ import io.vertx.core.Future;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -130,21 +131,48 @@ public record BackupResource(MessageBus bus) {
   private Future<RestResponse> restore(RestRequest request) {
     boolean dryRun = request.query(query -> query.isSet("dry_run"));
     boolean disableExpiry = request.query(query -> query.isSet("disable_expiry"));
+    boolean keepRestrictions = request.query(query -> query.isSet("keep_restrictions"));
+    var review = request.query(query -> Optional.ofNullable(query.text("review")));
     return bus.request(
             BackupContract.RESTORE_BACKUP,
             new RestoreBackup(
                 request.bytes().toString(ISO_8859_1),
                 dryRun,
                 disableExpiry,
+                keepRestrictions,
+                review.orElse(null),
+                request.caller(),
                 request.acceptedRisks()))
-        .map(summary ->
-            RestResponse.data(
-                toJson(summary)
-                    .put("dry_run", dryRun)
-                    .put(
-                        "warnings",
-                        new JsonArray(Objects.requireNonNullElse(summary.warnings(), List.of())))
-                    .put("changed_policies", new JsonArray(summary.changedPolicies()))));
+        .map(report -> RestResponse.data(toJson(report).put("dry_run", dryRun)));
+  }
+
+  private static JsonObject toJson(RestoreReport report) {
+    var differences = report.differences().stream().map(BackupResource::toJson).toList();
+    var refusals =
+        report.refusals().stream()
+            .map(each ->
+                JsonObject.of("risk", each.risk().label(), "consequence", each.consequence()))
+            .toList();
+    var page = report.page();
+    return toJson(report.summary())
+        .put("differences", new JsonArray(differences))
+        .put("refusals", new JsonArray(refusals))
+        .put("review", report.review())
+        .put(
+            "page", page == null ? null : JsonObject.of("first", page.first(), "next", page.next()))
+        .put("warnings", new JsonArray(report.warnings()))
+        .put("changed_policies", new JsonArray(report.changedPolicies()));
+  }
+
+  private static JsonObject toJson(BackupDifference difference) {
+    return new JsonObject()
+        .put("kind", difference.kind())
+        .put("name", difference.name())
+        .put("state", difference.state().label())
+        .put("detail", difference.detail())
+        .put("action", difference.action().label())
+        .put("widens_access", difference.widensAccess())
+        .put("reason", difference.reason());
   }
 
   private static JsonObject toJson(BackupSummary summary) {

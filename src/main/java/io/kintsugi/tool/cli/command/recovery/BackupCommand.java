@@ -23,7 +23,7 @@ import picocli.CommandLine.Parameters;
 public final class BackupCommand extends Subcommand {
   @Command(
       description = {
-        "Backs up users, keys, policies, alerts, the audit log and metrics.",
+        "Backs up users, keys, settings, alerts, the audit log and metrics.",
         "The file is encrypted with the cluster key, which you must keep separately."
       })
   int create(
@@ -68,7 +68,7 @@ public final class BackupCommand extends Subcommand {
       var cursor = AdminApiClient.escape(part.path("next_cursor").asText());
       part = api().post("/admin/backup?cursor=" + cursor, null);
       writer.write(part.path("content").asText());
-      summary.withArrayProperty("tables").add(part.at("/tables/0"));
+      part.path("tables").forEach(summary.withArrayProperty("tables")::add);
     }
   }
 

@@ -10,7 +10,7 @@ final class BackupSummary {
 
   private BackupSummary() {}
 
-  static TextTable table(JsonNode tables) {
+  static TextTable table(Iterable<JsonNode> tables) {
     var counts = new LinkedHashMap<String, Long>();
     for (var table : tables) {
       counts.merge(describe(table.path("table").asText()), table.path("rows").asLong(), Long::sum);
@@ -19,6 +19,16 @@ final class BackupSummary {
     var summary = new TextTable("CONTENT", "COUNT");
     counts.forEach((content, count) -> summary.row(content, count.toString()));
     return summary;
+  }
+
+  /// Like [#table], without the settings, whose differences a restore lists one by one.
+  static TextTable historyTable(JsonNode tables) {
+    return table(
+        tables
+            .valueStream()
+            .filter(table ->
+                table.path("table").asText().matches("access.audit_entry|alert.alert|analytics.*"))
+            .toList());
   }
 
   /// Returns an empty string for internal bookkeeping, and the name of a table that is unknown.
@@ -37,6 +47,10 @@ final class BackupSummary {
       case "catalog.health_override" -> "Health overrides";
       case "catalog.origin_secret" -> "Origin credentials";
       case "catalog.user_quota" -> "Quotas of users";
+      case "catalog.notification_target" -> "Event targets";
+      case "catalog.origin_definition" -> "Settings of origins";
+      case "catalog.tree" -> "Trees";
+      case "policies.bucket" -> "Settings of buckets";
       case "policies.policy" -> "Policies";
       case SAMPLES -> "Samples of user metrics";
       case "access.bootstrap",
@@ -48,7 +62,8 @@ final class BackupSummary {
           "access.declared_user",
           "access.revoked_credential",
           "access.temporary_key_revocation",
-          "alert.notified_alert" ->
+          "alert.notified_alert",
+          "policies.page" ->
           "";
       default -> table.startsWith("analytics.history_") ? "Hourly metric values" : table;
     };

@@ -53,19 +53,56 @@ async function* readParts(file) {
   if (text.trim()) yield text.trimStart();
 }
 
-/** Returns the node's report on the main part, with the policies of all parts and whether the restore `lacksMetrics`. */
-export async function restoreBackup(file, dryRun, disableExpiry) {
-  let report;
-  let lacksMetrics = false;
-  const changed = [];
-  const warnings = [];
-  for await (const part of readParts(file)) {
-    report = await post(['POST', url`/admin/restore?dry_run=${dryRun}&disable_expiry=${disableExpiry}`], part);
-    lacksMetrics ||= report.skipped_schemas.includes('analytics');
-    changed.push(...report.changed_policies);
-    warnings.push(...(report.warnings ?? []));
+const isMainPart = ({ page, tables, skipped_schemas: skipped }) =>
+  (page ? page.first === '' : !FURTHER_PART.test(tables[0]?.table) && (tables.length > 0 || !skipped.length));
+
+/** The main part ends the file, and each page of policies names the next. */
+function requireComplete(file, reports) {
+  if (!reports.length) throw new Error(`${file.name} is empty.`);
+  const [main, others] = [reports.at(-1), reports.slice(0, -1)];
+  if (!isMainPart(main)) throw new Error(`${file.name} is not a complete backup: its end is missing.`);
+  const pages = [main, ...others].map(({ page }) => page).filter(Boolean);
+  if (others.some(isMainPart) || pages.some((page, index) => page.next !== (pages[index + 1]?.first ?? null))) {
+    throw new Error(`${file.name} is not a complete backup: a part is missing, or is from another one.`);
   }
-  if (!report) throw new Error(`${file.name} is empty.`);
-  if (FURTHER_PART.test(report.tables[0]?.table)) throw new Error(`${file.name} is not a complete backup: its end is missing.`);
-  return { ...report, changed_policies: changed, warnings, lacksMetrics };
+}
+
+/** Returns the report on the main part, with the lists of all parts and their `reviews`. */
+function merge(reports) {
+  const all = (list) => [reports.at(-1), ...reports.slice(0, -1)].flatMap((report) => report[list]);
+  const skipped = [...new Set(all('skipped_schemas'))];
+  return {
+    ...reports.at(-1),
+    differences: all('differences'),
+    refusals: all('refusals'),
+    warnings: all('warnings'),
+    skipped_schemas: skipped,
+    reviews: reports.map(({ review }) => review),
+  };
+}
+
+const restorePath = ({ disableExpiry, keepRestrictions }) => url`/admin/restore?disable_expiry=${disableExpiry}&keep_restrictions=${keepRestrictions}`;
+
+/** Returns what a restore would do. */
+export async function checkBackup(file, options) {
+  const reports = [];
+  for await (const part of readParts(file)) reports.push(await post(['POST', `${restorePath(options)}&dry_run=true`], part));
+  requireComplete(file, reports);
+  return merge(reports);
+}
+
+/** Carries out the `plan` that `checkBackup` has returned, and accepts its risks. Returns what was done. */
+export async function restoreBackup(file, options, plan) {
+  const risks = [...new Set(plan.refusals.map(({ risk }) => risk))];
+  const accepted = risks.length ? `&accept_risk=${risks.join(',')}` : '';
+  const reports = [];
+  try {
+    for await (const part of readParts(file)) {
+      reports.push(await post(['POST', `${restorePath(options)}&review=${plan.reviews[reports.length]}${accepted}`], part));
+    }
+  } catch (cause) {
+    if (!reports.length) throw cause;
+    throw new Error(`Only ${reports.length} of the ${plan.reviews.length} parts of the backup were restored; it is safe to try again. ${cause.message}`, { cause });
+  }
+  return merge(reports);
 }

@@ -1,11 +1,11 @@
 import { html } from '../../lib.js';
-import { can, request, useResource } from '../../api.js';
+import { askAboutRisk, can, request, useResource } from '../../api.js';
 import { Advice } from '../../advice.js';
 import { notifyChange } from '../../events.js';
-import { ActionButton, Card, ConfirmButton, Detail, DialogButton, Facts, Field, FormDialog, Icon, Loaded, Progress, Status, showDialog, toast } from '../../components.js';
+import { ActionButton, Card, ConfirmButton, Detail, Dialog, DialogButton, Facts, Field, Form, FormDialog, Icon, Loaded, Progress, Status, Table, closeDialog, showDialog, toast } from '../../components.js';
 import { ClusterKeyDialog } from '../../first-run.js';
 import * as format from '../../format.js';
-import { createBackup, restoreBackup } from './backup-file.js';
+import { checkBackup, createBackup, restoreBackup } from './backup-file.js';
 
 const CONFIRMATION = 'restore';
 const DOWNLOAD_START_MILLIS = 60_000;
@@ -19,45 +19,73 @@ async function downloadBackup() {
   else toast(`Backup created (${format.bytes(file.size)})`);
 }
 
-function ConfirmRestoreDialog({ file, disableExpiry, report }) {
+const STATES = { changed: 'Changed', missing: 'Missing here', 'only-here': 'Only here' };
+const PLANNED = { restore: 'Restore', remove: 'Remove', keep: 'Keep as it is' };
+const DONE = { restore: 'Restored', remove: 'Removed', keep: 'Kept as it is' };
+
+const isUndone = ({ action }) => action !== 'keep';
+const widens = (difference) => difference.widens_access && isUndone(difference);
+const rank = (difference) => Number(widens(difference)) + Number(isUndone(difference));
+const countUndone = ({ differences }) => `${format.count(differences.filter(isUndone).length)} of ${format.plural(differences.length, 'difference')}`;
+
+function Differences({ report, done }) {
+  const columns = [
+    ['Setting', ({ kind, name }) => html`${name}<${Detail}>${kind}<//>`],
+    ['Difference', ({ state, detail }) => html`${STATES[state]}<${Detail}>${detail}<//>`],
+    [done ? 'Result' : 'Action', (row) => html`
+      <${Status} tone=${['secondary', 'success', 'warning'][rank(row)]}>${(done ? DONE : PLANNED)[row.action]}<//>
+      <${Detail}>${widens(row) ? 'Widens access' : row.reason}<//>`],
+  ];
+  return html`
+    <div class="full" id="differences">
+      <${Table} rows=${report.differences.toSorted((a, b) => rank(b) - rank(a))} columns=${columns} empty="No setting in the backup differs." />
+    </div>
+    ${report.warnings.map((warning) => html`<p class="full alert alert-warning">${warning}</p>`)}
+    ${report.skipped_schemas.length > 0 && html`
+      <p class="full alert alert-warning">Not restored, because the service is unavailable: ${report.skipped_schemas.join(', ')}.</p>`}`;
+}
+
+const RestoredDialog = ({ report }) => html`
+  <${Dialog} title="Backup restored" wide>
+    <${Form} submitLabel="Done" onSubmit=${closeDialog}>
+      <p class="full">The restore undid ${countUndone(report)}.</p>
+      <${Differences} report=${report} done />
+    <//>
+  <//>`;
+
+function ConfirmRestoreDialog({ file, options, plan }) {
   async function restore({ confirmation }) {
     if (confirmation !== CONFIRMATION) throw new Error(`Type ${CONFIRMATION} to confirm.`);
-    const { lacksMetrics } = await restoreBackup(file, false, disableExpiry).catch((cause) => {
-      throw new Error(`${cause.message} A part of the backup may have been restored; it is safe to try again.`, { cause });
-    });
-    notifyChange();
-    toast(lacksMetrics ? 'Backup restored, except for its metrics' : 'Backup restored', lacksMetrics ? 'warning' : 'success');
+    for (const [risk, refusals] of Map.groupBy(plan.refusals, (refusal) => refusal.risk)) {
+      const accepted = await askAboutRisk(risk, refusals.map(({ consequence }) => consequence).join(' '));
+      if (!accepted) throw new Error(`Nothing was changed, because the risk ${risk} was not accepted.`);
+    }
+    const report = await restoreBackup(file, options, plan).finally(notifyChange);
+    showDialog(html`<${RestoredDialog} report=${report} />`);
   }
-  const policies = report.changed_policies;
   return html`
-    <${FormDialog} title="Restore this backup?" submitLabel="Restore" danger onSubmit=${restore}>
-      <p class="full">The backup of <strong>${new Date(report.created_at).toLocaleString()}</strong> is intact. Restoring it cannot be undone:</p>
-      <ul class="full system-consequences">
-        <li><strong>Alerts, rules, silences and channels are replaced.</strong> Channels and custom rules made since stay, and queued notifications are dropped.</li>
-        ${policies.length
-          ? html`<li><strong>These policies go back to their saved state:</strong> ${policies.join(', ')}.</li>`
-          : html`<li>No policy changes; none differs from the backup.</li>`}
-        <li>Missing users, keys, tokens, audit entries and metrics are added. No credential is removed, and none that was revoked returns.</li>
-        <li>Objects are not in a backup, so deleted ones do not return.</li>
-      </ul>
-      ${policies.some((name) => name.startsWith('retention')) && html`
+    <${FormDialog} title="Restore this backup?" submitLabel="Restore" danger wide onSubmit=${restore}>
+      <p class="full">
+        The backup of <strong>${new Date(plan.created_at).toLocaleString()}</strong> is intact. A restore undoes ${countUndone(plan)}. It also
+        returns alerts to their saved state, drops queued notifications, and adds missing audit entries and metrics. Objects are not in a backup.
+      </p>
+      <${Field} name="confirmation" label=${html`Read the list, and type <code>${CONFIRMATION}</code> to confirm`} required />
+      <${Differences} report=${plan} />
+      ${plan.changed_policies.some((name) => name.startsWith('retention')) && html`
         <p class="full alert alert-danger">A restored expiry rule deletes the objects that it selects, from the next hourly sweep on. They are retained for seven days.</p>`}
-      ${report.warnings.map((warning) => html`<p class="full alert alert-warning">${warning}</p>`)}
-      ${report.skipped_schemas.length > 0 && html`
-        <p class="full alert alert-warning">Not restored, because the service is unavailable: ${report.skipped_schemas.join(', ')}.</p>`}
-      <${Field} name="confirmation" label=${html`Type <code>${CONFIRMATION}</code> to confirm`} required />
     <//>`;
 }
 
 function ChooseBackupDialog() {
-  async function check({ file, disableExpiry }) {
-    const report = await restoreBackup(file, true, disableExpiry);
-    showDialog(html`<${ConfirmRestoreDialog} file=${file} disableExpiry=${disableExpiry} report=${report} />`);
+  async function check({ file, ...options }) {
+    const plan = await checkBackup(file, options);
+    showDialog(html`<${ConfirmRestoreDialog} file=${file} options=${options} plan=${plan} />`);
   }
   return html`
     <${FormDialog} title="Restore a backup" submitLabel="Check the file" onSubmit=${check}>
       <${Field} type="file" name="file" label="Backup file" required help="Nothing changes yet. You will first see what a restore would do." />
       <${Field} type="checkbox" name="disableExpiry" value=${true} label="Disable the expiry rules that would delete existing objects" />
+      <${Field} type="checkbox" name="keepRestrictions" label="Skip what would widen access" />
     <//>`;
 }
 
@@ -65,7 +93,7 @@ const BackupCard = () => html`
   <${Card} title="Settings and history" id="backup">
     <div class="card-body">
       <p class="mb-0">
-        A backup holds users, keys, policies, alerts, the audit log and metrics, but <strong>no objects</strong>. It undoes mistakes, and
+        A backup holds users, keys, policies, the settings of buckets, alerts, the audit log and metrics, but <strong>no objects</strong>. It undoes mistakes, and
         keeps the history that the origins do not hold. It is encrypted with the cluster key and fits only this store.
       </p>
     </div>
