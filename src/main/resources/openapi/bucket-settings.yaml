@@ -209,8 +209,12 @@ components:
           properties:
             by_policy: {type: boolean}
             by_acl: {type: boolean}
-          required: [by_policy, by_acl]
+            by_object_acl: {type: boolean, description: Some object or version has a public ACL}
+          required: [by_policy, by_acl, by_object_acl]
           additionalProperties: false
+        closed:
+          type: boolean
+          description: Since its restore, only administrators can use it, until one saves its policy
         encryption: {$ref: "#/components/schemas/BucketEncryption"}
         object_lock: {$ref: "#/components/schemas/BucketObjectLock"}
         tagging: {$ref: "#/components/schemas/BucketTagging"}

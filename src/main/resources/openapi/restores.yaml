@@ -182,6 +182,7 @@ components:
             newer: {type: integer, description: Created later and kept}
             unchanged: {type: integer}
             skipped: {type: integer, description: Written or deleted by a client since the start}
+            acl_reduced: {type: integer, description: Restored without public or withdrawn ACL entries}
           required: [returned, changed, removed, newer, unchanged, skipped]
           additionalProperties: false
         warnings: {type: array, items: {type: string}}

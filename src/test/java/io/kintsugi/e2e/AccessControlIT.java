@@ -1188,8 +1188,9 @@ class AccessControlIT {
   private void shareSomeObjects() {
     try (var store = s3(adminKey)) {
       var s3 = store.client();
-      s3.createBucket(r -> r.bucket("shared").acl("public-read"));
+      s3.createBucket(r -> r.bucket("shared"));
       s3.deletePublicAccessBlock(r -> r.bucket("shared"));
+      s3.putBucketAcl(r -> r.bucket("shared").acl("public-read"));
       s3.putBucketPolicy(r ->
           r.bucket("shared")
               .policy(allowEveryone("s3:GetObject", "arn:aws:s3:::shared/by-policy")));

@@ -9,6 +9,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.gateway.rest.RestTestClient;
 import io.kintsugi.gateway.s3.RawS3Client;
+import io.kintsugi.tool.cli.CliResult;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
@@ -202,9 +203,202 @@ class BucketAuthorizationIT {
     var block =
         rest.get("/api/v1/buckets/fresh/settings").data().getJsonObject("public_access_block");
     admin("PUT", "/api/v1/buckets/fresh/public-access-block", block.put("flags", JsonArray.of()));
+    assertThat(anonymousGet("k")).isEqualTo(403);
+    assertThat(read(bob, "users")).isEqualTo(DENIED);
+    assertThat(put(writer, "k", r -> r.acl("public-read"))).isEqualTo(OK);
     assertThat(anonymousGet("k")).isEqualTo(200);
     assertThat(outcome(() -> ann.getPublicAccessBlock(r -> r.bucket(bucket))))
         .isEqualTo("NoSuchPublicAccessBlockConfiguration");
+  }
+
+  @Test
+  void tighterBlockPublishesNothing() {
+    bucket = "tightened";
+    ann.createBucket(r -> r.bucket(bucket).acl("public-read"));
+    put(ann, "k", r -> r.acl("public-read"));
+    var id =
+        ann.createMultipartUpload(r -> r.bucket(bucket).key("big").acl("public-read")).uploadId();
+    var etag =
+        ann.uploadPart(r -> r.bucket(bucket).key("big").uploadId(id).partNumber(1), BODY).eTag();
+
+    setBlock(c -> c.blockPublicAcls(true).blockPublicPolicy(true));
+    var part = CompletedPart.builder().partNumber(1).eTag(etag).build();
+    ann.completeMultipartUpload(
+        r -> r.bucket(bucket).key("big").uploadId(id).multipartUpload(u -> u.parts(part)));
+
+    assertThat(Stream.of("", "k", "big")).allMatch(target -> anonymousGet(target) == 403);
+    assertThat(describe(ann.getObjectAcl(r -> r.bucket(bucket).key("k")).grants()))
+        .containsExactly("ann FULL_CONTROL");
+    assertPublic(false);
+  }
+
+  @Test
+  void bucketIsReportedAsPublicWhileAnObjectIs() {
+    assertPublic(false);
+    put(ann, "k", r -> r.acl("public-read"));
+    assertPublic(true);
+    setBlock(c -> c.ignorePublicAcls(true));
+    assertPublic(false);
+    ann.deletePublicAccessBlock(r -> r.bucket(bucket));
+    assertPublic(false);
+    ann.putObjectAcl(r -> r.bucket(bucket).key("k").acl("authenticated-read"));
+    assertPublic(true);
+    ann.deleteObject(r -> r.bucket(bucket).key("k"));
+    assertPublic(false);
+  }
+
+  private void assertPublic(boolean expected) {
+    assertThat(ann.getBucketPolicyStatus(r -> r.bucket(bucket)).policyStatus().isPublic())
+        .isEqualTo(expected);
+    assertThat(rest.get("/api/v1/bucket-exposure?names=" + bucket).data().getJsonArray("public"))
+        .hasSize(expected ? 1 : 0);
+  }
+
+  @Test
+  void copyKeepsTheTagsOrIsRefused() {
+    put(ann, "copy", r -> r.tagging("state=draft"));
+    put(ann, "draft", r -> r.tagging("state=draft").grantRead("id=bob"));
+    ann.putBucketAcl(r -> r.bucket(bucket).grantWrite("id=bob"));
+    assertThat(copy(bob, "draft", _ -> {})).isEqualTo(DENIED);
+
+    setPolicy(statement("Allow", BOB, "???Object", "/*", "{}"));
+    assertThat(copy(bob, "draft", _ -> {})).isEqualTo(DENIED);
+    assertThat(copy(bob, "copy", r -> r.metadataDirective("REPLACE").taggingDirective("REPLACE")))
+        .isEqualTo(DENIED);
+    assertThat(copy(bob, "copy", r -> r.metadataDirective("REPLACE"))).isEqualTo(OK);
+    assertThat(ann.getObjectTagging(r -> r.bucket(bucket).key("copy")).tagSet()).hasSize(1);
+    assertThat(copy(bob, "public/a", _ -> {})).isEqualTo(OK);
+  }
+
+  @Test
+  void restoredBucketKeepsItsRestrictions() {
+    var reader = createKey("bob", JsonObject.of(bucket, "read"));
+    setPolicy(
+        statement("Deny", BOB, "GetObject", "/secret/*", "{}"),
+        statement("Allow", EVERYONE, "GetObject", "/public/*", "{}"));
+    setBlock(c -> c.blockPublicPolicy(true));
+    var moment = deleteBucketAfterAMoment();
+
+    assertThat(restore(JsonObject.of("to", moment)).getJsonArray("warnings")).isEmpty();
+
+    assertThat(read(reader, "secret/a")).isEqualTo(DENIED);
+    assertThat(read(reader, "public/a")).isEqualTo(OK);
+    assertThat(anonymousGet("public/a")).isEqualTo(403);
+    var block = ann.getPublicAccessBlock(r -> r.bucket(bucket)).publicAccessBlockConfiguration();
+    assertThat(block.blockPublicPolicy()).isTrue();
+  }
+
+  @Test
+  void bucketUnderAnotherNameIsClosedAtFirstAndKeepsTheDenialsOfItsOldName() {
+    var name = bucket + "-old";
+    var denial =
+        """
+        {"Statement": [{"Effect": "Allow", "Action": "s3:*", "Resource": "*"},
+          {"Effect": "Deny", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::%s/public/*"}]}
+        """
+            .formatted(bucket);
+    var all = JsonObject.of("*", "read");
+    var denied = createKey(JsonObject.of("user", "ann", "grants", all, "policy", denial));
+    var stranger = createKey("bob", JsonObject.of(name, "owner"));
+    var root = createKey("admin", JsonObject.of("*", "owner"));
+    setPolicy(statement("Deny", BOB, "GetObject", "/secret/*", "{}"));
+    var moment = deleteBucketAfterAMoment();
+
+    var restore = restore(JsonObject.of("to", moment, "as", name));
+    bucket = name;
+
+    assertThat(read(stranger, "public/a")).isEqualTo(DENIED);
+    assertThat(outcome(() -> stranger.deleteBucketPolicy(r -> r.bucket(name)))).isEqualTo(DENIED);
+    assertThat(restore.getJsonArray("warnings").encode()).contains("buckets open " + name);
+    assertThat(read(root, "secret/a")).isEqualTo(OK);
+
+    var opened = CliResult.run(Map.of("KINTSUGI_URL", node.httpUrl()), "buckets", "open", name);
+    assertThat(opened.code()).as(opened.toString()).isZero();
+    assertThat(read(stranger, "public/a")).isEqualTo(OK);
+    assertThat(read(stranger, "secret/a")).isEqualTo(DENIED);
+    assertThat(read(denied, "public/a")).isEqualTo(DENIED);
+    assertThat(read(denied, "secret/a")).isEqualTo(OK);
+  }
+
+  @Test
+  void ownerOfALaterBucketOfTheNameDoesNotReachTheRestoredOne() {
+    var moment = deleteBucketAfterAMoment();
+    var next = createKey("bob", JsonObject.of(bucket, "owner"));
+    next.createBucket(r -> r.bucket(bucket));
+    assertThat(next.listObjectVersions(r -> r.bucket(bucket)).versions()).isEmpty();
+    next.deleteBucket(r -> r.bucket(bucket));
+
+    restore(JsonObject.of("to", moment));
+
+    assertThat(read(next, "secret/a")).isEqualTo(DENIED);
+  }
+
+  @Test
+  void restoredObjectKeepsItsUsersButNoWithdrawnGrantOrMissingTag() {
+    var reader = createKey("ann", JsonObject.of(bucket, "read"));
+    var secret = "{'StringEquals':{'s3:ExistingObjectTag/class':'secret'}}";
+    setPolicy(statement("Deny", EVERYONE, "GetObject", "/*", secret));
+    for (var key : List.of("deleted", "overwritten", "withdrawn")) {
+      put(ann, key, r -> r.grantRead("id=bob"));
+    }
+    put(ann, "published", r -> r.acl("public-read"));
+    put(ann, "classified", r -> r.tagging("color=red"));
+    put(ann, "declassified", r -> r.tagging("class=secret"));
+    var request = JsonObject.of("to", retainFromNow());
+    var other = RequestBody.fromString("other");
+    for (var key : List.of("overwritten", "withdrawn")) {
+      ann.putObject(r -> r.bucket(bucket).key(key), other);
+    }
+    ann.putObjectAcl(r -> r.bucket(bucket).key("withdrawn").acl("private"));
+    ann.putObject(r -> r.bucket(bucket).key("classified").tagging("class=secret&color=x"), other);
+    ann.putObject(r -> r.bucket(bucket).key("declassified").tagging("class=open"), other);
+    for (var key : List.of("deleted", "published", "withdrawn")) {
+      ann.deleteObject(r -> r.bucket(bucket).key(key));
+    }
+
+    var counts = restore(request).getJsonObject("counts");
+
+    assertThat(Stream.of("deleted", "overwritten", "withdrawn").map(key -> read(bob, key)))
+        .containsExactly(OK, OK, DENIED);
+    assertThat(anonymousGet("published")).isEqualTo(403);
+    assertThat(counts.getInteger("acl_reduced")).isEqualTo(2);
+    assertThat(List.of(read(reader, "classified"), read(reader, "declassified")))
+        .containsOnly(DENIED);
+    assertThat(ann.getObjectTagging(r -> r.bucket(bucket).key("classified")).tagSet())
+        .extracting(Tag::value)
+        .containsExactlyInAnyOrder("secret", "red");
+
+    ann.putObjectAcl(r -> r.bucket(bucket).key("deleted").acl("private"));
+    assertThat(restore(request).getJsonObject("counts").getInteger("unchanged")).isEqualTo(8);
+    assertThat(read(bob, "deleted")).isEqualTo(DENIED);
+  }
+
+  /// Turns on soft delete, and returns a time to restore to.
+  private String retainFromNow() {
+    admin("PUT", "/api/v1/buckets/" + bucket, JsonObject.of("soft_delete", "1h"));
+    return Instant.now().toString();
+  }
+
+  private String deleteBucketAfterAMoment() {
+    var moment = retainFromNow();
+    List.of("public/a", "secret/a")
+        .forEach(key -> ann.deleteObject(r -> r.bucket(bucket).key(key)));
+    ann.deleteBucket(r -> r.bucket(bucket));
+    return moment;
+  }
+
+  private JsonObject restore(JsonObject request) {
+    var started = rest.call("POST", "/api/v1/buckets/" + bucket + "/restores", request.encode());
+    assertThat(started.status()).as(started.response().body()).isEqualTo(202);
+    var path =
+        "/api/v1/buckets/%s/restores/%s"
+            .formatted(started.data().getString("bucket"), started.data().getString("id"));
+    var ended =
+        await()
+            .atMost(Duration.ofMinutes(1))
+            .until(() -> rest.get(path).data(), task -> !task.getString("state").equals("running"));
+    assertThat(ended.getString("state")).as(ended.encode()).isEqualTo("done");
+    return ended;
   }
 
   @Test
@@ -352,7 +546,7 @@ class BucketAuthorizationIT {
     assertThat(put(bob, "k", r -> r.tagging("class=op%65n"))).isEqualTo(OK);
 
     // Bob may read the object, but not its tags.
-    assertThat(copy(bob, "k", _ -> {})).isEqualTo(OK);
+    assertThat(copy(bob, "k", _ -> {})).isEqualTo(DENIED);
     assertThat(anonymousGet("copy")).isEqualTo(403);
     assertThat(copy(ann, "k", _ -> {})).isEqualTo(OK);
     assertThat(anonymousGet("copy")).isEqualTo(200);
@@ -566,6 +760,7 @@ class BucketAuthorizationIT {
 
     ann.deleteBucketOwnershipControls(r -> r.bucket(bucket));
     assertOwners("bob", "ann", "ann");
+    assertThat(anonymousGet("k")).isEqualTo(403);
   }
 
   private void assertOwners(String... owners) {
@@ -609,7 +804,7 @@ class BucketAuthorizationIT {
     assertThat(List.of(anonymousGet("k"), anonymousGet("public/a"))).containsOnly(403);
 
     ann.deletePublicAccessBlock(r -> r.bucket(bucket));
-    assertThat(List.of(anonymousGet("k"), anonymousGet("public/a"))).containsOnly(200);
+    assertThat(List.of(anonymousGet("k"), anonymousGet("public/a"))).containsExactly(403, 200);
   }
 
   private void setBlock(Consumer<PublicAccessBlockConfiguration.Builder> flags) {
@@ -646,6 +841,8 @@ class BucketAuthorizationIT {
         r -> r.bucket("bobs").acl("public-read").objectOwnership("ObjectWriter"));
     assertThat(anonymous.get("/bobs").status()).isEqualTo(403);
     otherUser.deletePublicAccessBlock(r -> r.bucket("bobs"));
+    assertThat(anonymous.get("/bobs").status()).isEqualTo(403);
+    otherUser.putBucketAcl(r -> r.bucket("bobs").acl("public-read"));
     assertThat(anonymous.get("/bobs").status()).isEqualTo(200);
     assertThat(ann.getBucketAcl(r -> r.bucket("bobs")).owner().id()).isEqualTo("bob");
     assertThat(ann.getBucketOwnershipControls(r -> r.bucket("bobs")).ownershipControls().rules())

@@ -586,6 +586,7 @@ class FullStopUpgradeScenario {
                   .metadata(Map.of("by", "ann")),
           body(5_000));
     }
+    s3.deletePublicAccessBlock(b -> b.bucket("plain"));
     s3.putObjectAcl(b -> b.bucket("plain").key("a/typed").acl("public-read"));
     var tag = Tag.builder().key("color").value("red").build();
     s3.putObjectTagging(b -> b.bucket("plain").key("a/typed").tagging(t -> t.tagSet(tag)));

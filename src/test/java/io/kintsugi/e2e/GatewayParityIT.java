@@ -130,7 +130,7 @@ class GatewayParityIT {
           owner | deny secret   | tag      | secret  |                 | 200
           write | deny read     | tag      | secret  |                 | 200
           write | no new secret | restore  | secret  |                 | 403
-          write | hide tags     | restore  | secret  |                 | 200
+          write | hide tags     | restore  | secret  |                 | 403
           write | write once    | put      | missing | If-None-Match * | 200
           write | write once    | put      | plain   | If-None-Match * | 412
           write | write once    | put      | plain   | If-None-Match 0 | 400

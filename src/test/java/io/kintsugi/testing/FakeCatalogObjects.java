@@ -9,7 +9,9 @@ import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.DocumentDigest;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.FindPublicObjects;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.PublicObjects;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.StoredBucketDocuments;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
@@ -197,6 +199,7 @@ public final class FakeCatalogObjects {
     bus.handle(CatalogContract.COMMIT_OBJECT, this::commit);
     handle(bus, CatalogRetainedContract.SHARE_VERSIONS, this::share);
     handle(bus, CatalogAttributeContract.GET_BUCKET_DOCUMENTS, this::getDocuments);
+    handle(bus, CatalogAttributeContract.FIND_PUBLIC_OBJECTS, this::findPublicObjects);
     handle(bus, CatalogAttributeContract.SET_BUCKET_DOCUMENT, this::setDocument);
     handle(bus, CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES, this::updateAttributes);
   }
@@ -223,6 +226,15 @@ public final class FakeCatalogObjects {
     texts.keySet().removeIf(kind -> digests.containsKey(kind) && !wanted.contains(kind));
     var acl = all.getOrDefault(BucketDocumentKind.ACL, Principal.ADMIN_USER);
     return new StoredBucketDocuments(acl.split(";", 2)[0], texts, digests, null, null);
+  }
+
+  private synchronized PublicObjects findPublicObjects(FindPublicObjects request) {
+    var pattern = "(.*,)?(AllUsers|AuthenticatedUsers)" + request.stamp() + "=.*";
+    return new PublicObjects(
+        objects.getOrDefault(request.bucket(), Map.of()).values().stream()
+            .flatMap(List::stream)
+            .anyMatch(
+                stored -> stored.info().attributes().getOrDefault("acl", "").matches(pattern)));
   }
 
   private synchronized EmptyResponse setDocument(SetBucketDocument request) {

@@ -32,6 +32,11 @@ public record AccessControlList(List<Entry> entries) {
     public boolean includes(AclPermission required) {
       return permission == required || permission == AclPermission.FULL_CONTROL;
     }
+
+    /// Also recognizes an entry with the stamp of an [AclGeneration].
+    boolean isPublic() {
+      return grantee.startsWith(ALL_USERS) || grantee.startsWith(AUTHENTICATED_USERS);
+    }
   }
 
   public AccessControlList {
@@ -68,9 +73,13 @@ public record AccessControlList(List<Entry> entries) {
   }
 
   public boolean isPublic() {
-    return entries.stream()
-        .map(Entry::grantee)
-        .anyMatch(grantee -> grantee.equals(ALL_USERS) || grantee.equals(AUTHENTICATED_USERS));
+    return entries.stream().anyMatch(Entry::isPublic);
+  }
+
+  public AccessControlList withoutPublicEntries() {
+    return isPublic()
+        ? new AccessControlList(entries.stream().filter(entry -> !entry.isPublic()).toList())
+        : this;
   }
 
   /// Returns whether there is an entry for anyone but these two users, who may be the same.

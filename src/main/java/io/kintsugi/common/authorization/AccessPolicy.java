@@ -116,11 +116,16 @@ public final class AccessPolicy {
   /// Returns the user whom a notification target must list, or null if the caller may use every
   /// target. That includes an unrestricted key of the built-in user, such as the initial one.
   public static @Nullable String findTargetUser(Principal principal) {
+    return isAdministratorOrRootKey(principal) ? null : principal.user();
+  }
+
+  /// S3 keys have no permissions, so an unrestricted key of the built-in user counts as well.
+  static boolean isAdministratorOrRootKey(Principal principal) {
     boolean isRootKey =
         principal.user().equals(Principal.ADMIN_USER)
             && !principal.hasPolicies()
             && principal.grants().get(Principal.ALL_BUCKETS) == GrantLevel.OWNER;
-    return isRootKey || allows(principal, Permission.ADMIN) ? null : principal.user();
+    return isRootKey || allows(principal, Permission.ADMIN);
   }
 
   /// Throws UNAVAILABLE if the credential may have been revoked.

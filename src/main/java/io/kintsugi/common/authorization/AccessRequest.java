@@ -29,6 +29,10 @@ public record AccessRequest(
     return new AccessRequest(principal, action, bucket, otherKey, conditionValues, evaluation);
   }
 
+  AccessRequest withBucket(String other) {
+    return new AccessRequest(principal, action, other, key, conditionValues, evaluation);
+  }
+
   AccessRequest withAction(S3Action other) {
     return new AccessRequest(principal, other, bucket, key, conditionValues, evaluation);
   }

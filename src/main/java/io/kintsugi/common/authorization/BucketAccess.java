@@ -246,17 +246,25 @@ public final class BucketAccess {
     return principal.hasPolicies() && !dependsOnObject;
   }
 
-  /// Returns the tag attributes that the target, a copy, takes from its source. They are none if
-  /// the caller may not read them, and are authorized like tags in the request.
+  /// Returns the tag attributes that the target, a copy, takes from its source. They are authorized
+  /// like tags in the request. Throws if the caller may not read them, because a copy without them
+  /// could escape a policy.
   public Map<String, String> authorizeCopiedTags(
       BucketAccess source, Map<String, String> sourceAttributes) {
     source.requireObjectAccess(sourceAttributes);
-    if (!source.allowsOnObject(S3Action.GET_OBJECT_TAGGING, sourceAttributes)) {
-      return Map.of();
-    }
+    source.requireIfTagged(S3Action.GET_OBJECT_TAGGING, sourceAttributes);
     var tags = VersionAttributes.ofTags(VersionAttributes.tags(sourceAttributes));
     require(target().withAttributes(tags));
     return tags;
+  }
+
+  /// Throws if the target's object, which has these attributes, has tags and the action on it is
+  /// not allowed.
+  public void requireIfTagged(S3Action action, Map<String, String> attributes) {
+    if (!VersionAttributes.tags(attributes).isEmpty()) {
+      var onTags = target().copyFor(action);
+      require(onTags, attributes, decide(onTags, attributes));
+    }
   }
 
   /// Returns the owner of an object that the caller writes.
@@ -314,6 +322,11 @@ public final class BucketAccess {
     var level = action.action().level();
     if (AccessPolicy.allows(principal, level, bucket)
         || BucketAccessRules.isAllowedByAccessPolicy(toRequest(action))) {
+      if (rules.isClosedTo(principal)) {
+        return KintsugiException.forbidden(
+            "Bucket %s has been restored, and is closed until an administrator runs 'kintsugi buckets open %s'."
+                .formatted(bucket, bucket));
+      }
       var policy = principal.hasPolicies() ? "A policy" : "The bucket policy";
       return KintsugiException.forbidden(policy + " denies " + subject);
     }

@@ -40,6 +40,8 @@ public final class BucketAccessRules {
   private final boolean isTree;
   private final @Nullable Boolean namesPeers;
   private final boolean isReplica;
+  private final AclGeneration generation;
+  private final RestoredBucket restored;
 
   private BucketAccessRules(
       BucketAcl bucketAcl,
@@ -48,7 +50,11 @@ public final class BucketAccessRules {
       PublicAccessBlock block,
       boolean isTree,
       @Nullable Boolean namesPeers,
-      boolean isReplica) {
+      boolean isReplica,
+      AclGeneration generation,
+      RestoredBucket restored) {
+    this.generation = generation;
+    this.restored = restored;
     this.isReplica = isReplica;
     this.isTree = isTree;
     this.namesPeers = namesPeers;
@@ -71,12 +77,15 @@ public final class BucketAccessRules {
         requireNonNullElse(block, PublicAccessBlock.NONE),
         false,
         null,
-        false);
+        false,
+        AclGeneration.FIRST,
+        RestoredBucket.NEVER);
   }
 
   /// Returns these rules for a tree, where a Deny also covers the aliases of a key.
   public BucketAccessRules forTree() {
-    return new BucketAccessRules(bucketAcl, policy, ownership, block, true, null, false);
+    return new BucketAccessRules(
+        bucketAcl, policy, ownership, block, true, null, false, generation, restored);
   }
 
   /// If the rules came from another site, they allow nothing to this site's own users, who may have
@@ -84,7 +93,14 @@ public final class BucketAccessRules {
   ///
   /// @param value false if only the ACLs of some objects came from there, and null if nothing did
   public BucketAccessRules withNamesOfPeers(@Nullable Boolean value, boolean replica) {
-    return new BucketAccessRules(bucketAcl, policy, ownership, block, isTree, value, replica);
+    return new BucketAccessRules(
+        bucketAcl, policy, ownership, block, isTree, value, replica, generation, restored);
+  }
+
+  /// Adds what follows from the bucket's past.
+  public BucketAccessRules withHistory(AclGeneration current, RestoredBucket restoration) {
+    return new BucketAccessRules(
+        bucketAcl, policy, ownership, block, isTree, namesPeers, isReplica, current, restoration);
   }
 
   private boolean isUnknownToAuthor(Principal principal, Map<String, String> attributes) {
@@ -95,7 +111,15 @@ public final class BucketAccessRules {
 
   public BucketAccessRules withoutPolicy() {
     return new BucketAccessRules(
-        bucketAcl, BucketPolicy.EMPTY, ownership, block, isTree, namesPeers, isReplica);
+        bucketAcl,
+        BucketPolicy.EMPTY,
+        ownership,
+        block,
+        isTree,
+        namesPeers,
+        isReplica,
+        generation,
+        restored);
   }
 
   public String owner() {
@@ -118,6 +142,21 @@ public final class BucketAccessRules {
     return ownership != ObjectOwnership.BUCKET_OWNER_ENFORCED;
   }
 
+  /// Returns the generation whose public entries apply, or null if none do.
+  public @Nullable AclGeneration publicAclGeneration() {
+    return aclsEnabled() && !blocks(PublicAccessBlock.Flag.IGNORE_PUBLIC_ACLS) ? generation : null;
+  }
+
+  /// Returns whether only administrators can use the bucket since its restore.
+  public boolean isClosed() {
+    return restored.closed();
+  }
+
+  boolean isClosedTo(Principal principal) {
+    return restored.isClosedTo(principal);
+  }
+
+  /// Leaves out the ACLs of objects.
   public boolean isPublic() {
     return policy.isPublic() || acl().isPublic();
   }
@@ -129,11 +168,22 @@ public final class BucketAccessRules {
 
   /// Returns whether the bucket's ACL is public, and no public access block cancels that.
   public boolean isOpenedByAcl() {
-    return acl().isPublic() && !block.has(PublicAccessBlock.Flag.IGNORE_PUBLIC_ACLS);
+    return acl().isPublic();
   }
 
   public AccessControlList acl() {
-    return aclsEnabled() ? bucketAcl.acl() : AccessControlList.ownerOnly(owner());
+    return aclsEnabled() ? inEffect(bucketAcl.acl()) : AccessControlList.ownerOnly(owner());
+  }
+
+  private AccessControlList inEffect(AccessControlList stored) {
+    return publicAclGeneration() == null
+        ? stored.withoutPublicEntries()
+        : generation.fromStored(stored);
+  }
+
+  /// Returns the form in which a new ACL is stored. It lacks the entries that would be ignored.
+  public AccessControlList toStored(AccessControlList acl) {
+    return publicAclGeneration() == null ? acl.withoutPublicEntries() : generation.toStored(acl);
   }
 
   /// Returns the owner of an object.
@@ -151,7 +201,7 @@ public final class BucketAccessRules {
     var stored = attributes.get(VersionAttributes.ACL);
     return stored == null || !aclsEnabled()
         ? AccessControlList.ownerOnly(ownerOf(attributes))
-        : AccessControlList.decode(stored);
+        : inEffect(AccessControlList.decode(stored));
   }
 
   /// Returns the attributes that store the owner and the ACL of an object, without the defaults.
@@ -161,7 +211,7 @@ public final class BucketAccessRules {
       attributes.put(VersionAttributes.OWNER, objectOwner);
     }
     if (!acl.equals(AccessControlList.ownerOnly(objectOwner))) {
-      attributes.put(VersionAttributes.ACL, acl.encode());
+      attributes.put(VersionAttributes.ACL, toStored(acl).encode());
     }
     return attributes;
   }
@@ -181,13 +231,16 @@ public final class BucketAccessRules {
     if (!isWithinReach(request)) {
       return AccessDecision.DENIED_BY_NARROWING;
     }
+    if (isClosedTo(principal)) {
+      return AccessDecision.DENIED_BY_POLICY;
+    }
     boolean ignoresPolicy = !hasPolicy() || (granted && managesPolicy(request.action()));
     if (granted && ignoresPolicy && !principal.hasPolicies()) {
       return AccessDecision.ALLOWED_BY_GRANT;
     }
     var tags = attributes == null ? null : VersionAttributes.tags(attributes);
     var caller = CallerRules.of(principal);
-    var deniedToCaller = caller.denies(request, tags, isTree);
+    var deniedToCaller = deniesToCaller(caller, request, tags);
     if (deniedToCaller == Match.YES) {
       return AccessDecision.DENIED_BY_ACCESS_POLICY;
     }
@@ -218,6 +271,15 @@ public final class BucketAccessRules {
         : byAcl;
   }
 
+  private Match deniesToCaller(
+      CallerRules caller, AccessRequest request, @Nullable Map<String, String> tags) {
+    var result = caller.denies(request, tags, isTree);
+    for (var name : restored.formerNames()) {
+      result = result.or(caller.denies(request.withBucket(name), tags, isTree));
+    }
+    return result;
+  }
+
   /// Notification rules are a replica's own, and would let its primary use its targets.
   private boolean isWithinReach(AccessRequest request) {
     var reach = request.principal().reach();
@@ -237,7 +299,7 @@ public final class BucketAccessRules {
   /// Returns whether a Deny applies that the caller cannot lift by replacing the bucket policy.
   Match deniesIrrevocably(AccessRequest request, @Nullable Map<String, String> attributes) {
     var tags = attributes == null ? null : VersionAttributes.tags(attributes);
-    var denied = CallerRules.of(request.principal()).denies(request, tags, isTree);
+    var denied = deniesToCaller(CallerRules.of(request.principal()), request, tags);
     var replace = request.withAction(S3Action.PUT_BUCKET_POLICY).withKey(null);
     return !hasPolicy() || decide(replace, null).isAllowed()
         ? denied
@@ -304,8 +366,10 @@ public final class BucketAccessRules {
 
   /// Returns whether a Deny may apply to some key that starts with the request's key.
   public boolean mayDenyUnder(AccessRequest request) {
+    var caller = CallerRules.of(request.principal());
     return policy.mayDenyUnder(request)
-        || CallerRules.of(request.principal()).mayDenyUnder(request);
+        || caller.mayDenyUnder(request)
+        || restored.formerNames().stream().map(request::withBucket).anyMatch(caller::mayDenyUnder);
   }
 
   /// Returns whether a Deny covers a file that the key of a tree leads to through a symbolic link.
@@ -385,10 +449,9 @@ public final class BucketAccessRules {
   /// record of ownership.
   private boolean applies(String grantee, String resourceOwner, AccessRequest request) {
     var principal = request.principal();
-    boolean publicApplies = !block.has(PublicAccessBlock.Flag.IGNORE_PUBLIC_ACLS);
     return switch (grantee) {
-      case AccessControlList.ALL_USERS -> publicApplies;
-      case AccessControlList.AUTHENTICATED_USERS -> publicApplies && !principal.isAnonymous();
+      case AccessControlList.ALL_USERS -> true;
+      case AccessControlList.AUTHENTICATED_USERS -> !principal.isAnonymous();
       default ->
           grantee.equals(request.user())
               && !grantee.equals(resourceOwner)

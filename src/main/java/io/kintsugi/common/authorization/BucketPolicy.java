@@ -84,6 +84,10 @@ public final class BucketPolicy {
     return source.get().allow();
   }
 
+  List<PolicyStatement> denyStatements() {
+    return source.get().deny();
+  }
+
   boolean mayDenyUnder(AccessRequest request) {
     return source.get().deny().stream().anyMatch(statement -> statement.mayMatchUnder(request));
   }

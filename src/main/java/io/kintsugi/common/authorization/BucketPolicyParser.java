@@ -89,7 +89,7 @@ public final class BucketPolicyParser {
     return compile(null, text);
   }
 
-  /// Returns a valid access policy without its Allow statements, or nothing if it has no others.
+  /// Returns a valid policy without its Allow statements, or nothing if it has no others.
   public static Optional<String> keepDenyStatements(String accessPolicy) {
     var root = (ObjectNode) readJson(accessPolicy);
     var all = root.path("Statement");

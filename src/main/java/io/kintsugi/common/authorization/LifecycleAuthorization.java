@@ -17,7 +17,7 @@ public final class LifecycleAuthorization {
   /// @param replacePolicy the caller's request for `s3:PutBucketPolicy` on the bucket
   public static void requireNotDenied(
       BucketAccessRules rules, AccessRequest replacePolicy, List<RetentionRule> lifecycle) {
-    var binding = rules.decide(replacePolicy, null).isAllowed() ? BucketAccessRules.DEFAULT : rules;
+    var binding = rules.decide(replacePolicy, null).isAllowed() ? rules.withoutPolicy() : rules;
     replacePolicy.evaluation().allowEntries(lifecycle.size());
     for (var rule : lifecycle) {
       for (var action : actionsOf(rule)) {

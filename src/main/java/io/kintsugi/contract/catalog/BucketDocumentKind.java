@@ -15,6 +15,12 @@ public enum BucketDocumentKind {
   OWNERSHIP,
   PUBLIC_ACCESS_BLOCK,
 
+  /// Decides which public ACLs apply. The catalog sets it with the block and the ownership.
+  ACL_GENERATION,
+
+  /// What restricts a bucket that was deleted and restored. The catalog sets it.
+  RESTORED,
+
   /// The retention policy that governs the bucket, if it has rules. It can only be read here.
   LIFECYCLE;
 

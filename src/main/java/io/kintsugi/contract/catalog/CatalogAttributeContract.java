@@ -18,6 +18,11 @@ public final class CatalogAttributeContract {
       new RpcMethod<>(
           "catalog.call.find-user-reference.v1", FindUserReference.class, UserReference.class);
 
+  /// Finds out whether an ACL makes some version in a bucket public.
+  public static final RpcMethod<FindPublicObjects, PublicObjects> FIND_PUBLIC_OBJECTS =
+      new RpcMethod<>(
+          "catalog.call.find-public-objects.v1", FindPublicObjects.class, PublicObjects.class);
+
   /// How long a gateway may use documents after it began to load them.
   public static final Duration DOCUMENT_TTL = Duration.ofSeconds(1);
 
@@ -97,11 +102,22 @@ public final class CatalogAttributeContract {
   /// @param content at most 256 KiB, or null to remove the document
   /// @param expectedContent unless null, the request fails with PRECONDITION_FAILED if the present
   ///   document differs. The empty string stands for an absent one.
+  /// @param byClient whether a client has asked for it. Its policy opens a restored bucket that is
+  ///   closed, which one from an import or a backup does not.
   public record SetBucketDocument(
       String bucket,
       BucketDocumentKind kind,
       @Nullable String content,
-      @Nullable String expectedContent) {
+      @Nullable String expectedContent,
+      boolean byClient) {
+    public SetBucketDocument(
+        String bucket,
+        BucketDocumentKind kind,
+        @Nullable String content,
+        @Nullable String expectedContent) {
+      this(bucket, kind, content, expectedContent, false);
+    }
+
     public SetBucketDocument(String bucket, BucketDocumentKind kind, @Nullable String content) {
       this(bucket, kind, content, null);
     }
@@ -143,6 +159,11 @@ public final class CatalogAttributeContract {
       return updated;
     }
   }
+
+  /// @param stamp that of the ACL generation whose public entries apply
+  public record FindPublicObjects(String bucket, String stamp) {}
+
+  public record PublicObjects(boolean exist) {}
 
   public record FindUserReference(String user) {}
 

@@ -30,6 +30,9 @@ public final class BucketRestoreContract {
   public static final RpcMethod<ListRestores, Restores> LIST_RESTORES =
       new RpcMethod<>("catalog.call.list-restores.v1", ListRestores.class, Restores.class);
 
+  /// The count of the restored keys whose ACL has lost public or withdrawn entries.
+  public static final String ACL_REDUCED = "acl_reduced";
+
   /// What a restore does to a key.
   public enum RestoreEffect implements LabeledEnum {
     RETURNED,
@@ -106,8 +109,9 @@ public final class BucketRestoreContract {
 
   /// A restore and its progress.
   ///
-  /// @param counts keys by the label of their [RestoreEffect]
+  /// @param counts keys by the label of their [RestoreEffect], and [#ACL_REDUCED]
   /// @param complete whether soft delete covers the time
+  /// @param closes whether it brings back a deleted bucket for administrators only
   public record Restore(
       RestoreId id,
       RestoreScope scope,
@@ -115,6 +119,7 @@ public final class BucketRestoreContract {
       Map<String, Long> counts,
       boolean complete,
       boolean hasExpiry,
+      boolean closes,
       Instant started,
       @Nullable Instant finished,
       @Nullable String error) {}

@@ -198,6 +198,8 @@ class JournalFormatTest {
             "tagging",
             "object-lock",
             "ownership",
-            "public-access-block");
+            "public-access-block",
+            "acl-generation",
+            "restored");
   }
 }

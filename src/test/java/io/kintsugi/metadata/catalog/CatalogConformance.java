@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.catalog;
 
+import static io.kintsugi.contract.catalog.CatalogAttributeContract.FIND_PUBLIC_OBJECTS;
 import static io.kintsugi.contract.catalog.CatalogAttributeContract.GET_BUCKET_DOCUMENTS;
 import static io.kintsugi.contract.catalog.CatalogAttributeContract.SET_BUCKET_DOCUMENT;
 import static io.kintsugi.contract.catalog.CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES;
@@ -72,6 +73,7 @@ import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.common.journal.StoredPolicyCodec;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.DocumentDigest;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.FindPublicObjects;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.StoredBucketDocuments;
@@ -284,6 +286,17 @@ abstract class CatalogConformance {
                 null));
     assertThat(call(GET_BUCKET_DOCUMENTS, new GetBucketDocuments(name, List.of(kind))).documents())
         .containsEntry(kind, text);
+  }
+
+  @Test
+  void publicObjectIsFoundByTheStampOfItsAclUntilItIsReplaced() {
+    put("k");
+    var acl = Map.of("acl", "ann=READ,AllUsers@5f=READ");
+    call(UPDATE_VERSION_ATTRIBUTES, new UpdateVersionAttributes(bucket, "k", null, List.of(), acl));
+    assertThat(call(FIND_PUBLIC_OBJECTS, new FindPublicObjects(bucket, "@5f")).exist()).isTrue();
+    assertThat(call(FIND_PUBLIC_OBJECTS, new FindPublicObjects(bucket, "")).exist()).isFalse();
+    put("k");
+    assertThat(call(FIND_PUBLIC_OBJECTS, new FindPublicObjects(bucket, "@5f")).exist()).isFalse();
   }
 
   @Test

@@ -11,6 +11,7 @@ import io.kintsugi.common.sql.PgPoolFactory;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
@@ -111,7 +112,7 @@ class DeletedBucketIT {
     var documents =
         Map.of(
             BucketDocumentKind.ACL, "ann;ann=FULL_CONTROL,thief=READ",
-            BucketDocumentKind.POLICY, "{}",
+            BucketDocumentKind.POLICY, "{\"Statement\": {\"Effect\": \"Allow\"}}",
             BucketDocumentKind.CORS, "rules",
             BucketDocumentKind.ENCRYPTION, "AES256");
     catalog.call(CREATE_BUCKET, new CreateBucket("photos", null, null, null, documents, "ann"));
@@ -139,8 +140,9 @@ class DeletedBucketIT {
         catalog.call(
             CatalogAttributeContract.GET_BUCKET_DOCUMENTS, new GetBucketDocuments("saved"));
     assertThat(stored.documents())
-        .containsOnlyKeys(BucketDocumentKind.ACL, BucketDocumentKind.ENCRYPTION)
-        .containsValue("ann;ann=FULL_CONTROL");
+        .containsOnlyKeys(
+            BucketDocumentKind.ACL, BucketDocumentKind.ENCRYPTION, BucketDocumentKind.RESTORED)
+        .containsValues("ann;ann=FULL_CONTROL", "closed photos");
     try (var rebuilt = new CatalogFixture(JsonObject.of("journal", true))) {
       var log =
           catalog.call(CatalogJournalContract.READ_CHANGES, new ReadChanges(0, 1000, 1 << 20));
@@ -148,6 +150,36 @@ class DeletedBucketIT {
       assertThat(CatalogRebuildIT.dumpTables(rebuilt))
           .isEqualTo(CatalogRebuildIT.dumpTables(catalog));
     }
+  }
+
+  @Test
+  void bucketWhosePolicyAnEarlierReleaseDroppedIsClosedUntilAClientSavesOne() {
+    for (var name : List.of("restored", "deleted")) {
+      catalog.createBucket(name);
+      writeAndDelete(name);
+    }
+    catalog.sql("SELECT revive_bucket(%d, 'restored', now())".formatted(deleteBucket("restored")));
+    long seq = deleteBucket("deleted");
+    catalog.sql("UPDATE bucket SET deleted_documents = NULL");
+
+    catalog.sql("SELECT 1 FROM close_earlier_restores()");
+    revive(seq, "deleted");
+    revive(deleteBucket("deleted"), "deleted");
+
+    for (var name : List.of("restored", "deleted")) {
+      var policy = BucketDocumentKind.POLICY;
+      var set = CatalogAttributeContract.SET_BUCKET_DOCUMENT;
+      catalog.call(set, new SetBucketDocument(name, policy, "from a backup"));
+      assertThat(documents(name)).containsEntry(BucketDocumentKind.RESTORED, "closed");
+      catalog.call(set, new SetBucketDocument(name, policy, null, null, true));
+      catalog.sql("SELECT 1 FROM close_earlier_restores()");
+      assertThat(documents(name)).containsEntry(BucketDocumentKind.RESTORED, "open");
+    }
+  }
+
+  private Map<BucketDocumentKind, String> documents(String name) {
+    var request = new GetBucketDocuments(name);
+    return catalog.call(CatalogAttributeContract.GET_BUCKET_DOCUMENTS, request).documents();
   }
 
   @Test

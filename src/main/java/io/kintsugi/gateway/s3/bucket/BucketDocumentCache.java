@@ -142,12 +142,12 @@ public final class BucketDocumentCache {
 
   /// Replaces a document. Fails with NOT_FOUND if the bucket does not exist.
   public Future<Void> put(String bucket, BucketDocumentKind kind, String content) {
-    return set(new SetBucketDocument(bucket, kind, content));
+    return set(new SetBucketDocument(bucket, kind, content, null, /* byClient= */ true));
   }
 
   /// Removes a document if it is present. Fails with NOT_FOUND if the bucket does not exist.
   public Future<Void> remove(String bucket, BucketDocumentKind kind) {
-    return set(new SetBucketDocument(bucket, kind, null));
+    return set(new SetBucketDocument(bucket, kind, null, null, /* byClient= */ true));
   }
 
   /// Also invalidates from here, because the catalog may run on another node or answer too late.

@@ -68,13 +68,20 @@ public final class BucketAccessHandlers {
               .onSuccess(_ -> context.exchange().respond(204));
       case S3Operation.DeleteBucketPolicy _ -> remove(context, bucket, BucketDocumentKind.POLICY);
       case S3Operation.GetBucketPolicyStatus _ ->
-          respond(context, XmlWriter.document("PolicyStatus").put("IsPublic", rules.isPublic()));
+          documents
+              .loader()
+              .hasPublicObjects(bucket, rules)
+              .map(found -> found || rules.isPublic())
+              .compose(open ->
+                  respond(
+                      context,
+                      XmlWriter.document("PolicyStatus").put("IsPublic", open.booleanValue())));
       case S3Operation.GetBucketAcl _ ->
           respond(context, AclCodec.toXml(rules.owner(), rules.acl()));
       case S3Operation.PutBucketAcl _ ->
           BufferedRequestBody.read(env, context, ObjectAclHandlers.MAX_DOCUMENT_BYTES, true)
               .compose(body -> ObjectAclHandlers.parse(env, context, body, rules.owner()))
-              .map(acl -> new BucketAcl(rules.owner(), acl).encode())
+              .map(acl -> new BucketAcl(rules.owner(), rules.toStored(acl)).encode())
               .compose(text -> put(context, bucket, BucketDocumentKind.ACL, text));
       case S3Operation.GetPublicAccessBlock _ -> getBlock(context, rules);
       case S3Operation.PutPublicAccessBlock _ ->

@@ -118,19 +118,34 @@ public final class CopyHandlers {
       S3RequestContext context, S3Operation.CopyObject copy, @Nullable ObjectInfo info) {
     var access = context.exchange().access();
     boolean inherits = !TagSet.replacesTags(context.head());
+    boolean hasPolicies =
+        access.bucket().isSubjectToPolicies() || access.object().isSubjectToPolicies();
+    // A copy onto itself changes no tag, and so needs no right for them.
     if (inherits
-        && (access.bucket().isSubjectToPolicies() || access.object().isSubjectToPolicies())) {
+        && !isSelfCopy(copy)
+        && (hasPolicies
+            || !access.object().allowsOnObject(S3Action.GET_OBJECT_TAGGING, Map.of()))) {
       return copyWithAuthorizedTags(context, copy, info, MAX_ATTEMPTS);
     }
-    var inherited =
-        inherits && access.object().allowsOnObject(S3Action.GET_OBJECT_TAGGING, Map.of())
-            ? List.of(VersionAttributes.TAG_PREFIX)
-            : List.<String>of();
+    var inherited = inherits ? List.of(VersionAttributes.TAG_PREFIX) : List.<String>of();
     var attributes = NewVersionAttributes.of(context);
+    boolean removesTags =
+        !inherits
+            && hasPolicies
+            && copy.source().bucket().equals(copy.bucket())
+            && copy.source().key().equals(copy.key())
+            && VersionAttributes.tags(attributes).isEmpty();
     var sourceCondition =
-        isSelfCopy(copy) && access.object().pinVersion(null) != null
+        removesTags || (isSelfCopy(copy) && access.object().pinVersion(null) != null)
             ? findSource(context, copy.source())
-                .map(found -> new WritePrecondition(found.etag(), null))
+                .map(found -> {
+                  if (removesTags) {
+                    access
+                        .bucket()
+                        .requireIfTagged(S3Action.PUT_OBJECT_TAGGING, found.attributes());
+                  }
+                  return new WritePrecondition(found.etag(), null);
+                })
             : checkSourceConditions(context, copy.source());
     return sourceCondition.compose(
         condition -> requestCopy(context, copy, condition, info, attributes, inherited));

@@ -50,7 +50,7 @@ public final class ObjectAclHandlers {
             find(context, put.bucket(), put.key(), put.versionId())
                 .compose(object ->
                     parse(env, context, body, rules.ownerOf(object.info().attributes()))
-                        .compose(acl -> store(object, acl))))
+                        .compose(acl -> store(object, rules.toStored(acl)))))
         .map(object -> {
           context.exchange().addResponseHeader(PutHandlers.VERSION_ID_HEADER, object.publicId());
           context.exchange().respond(200);

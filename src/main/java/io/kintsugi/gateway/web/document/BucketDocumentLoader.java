@@ -2,13 +2,16 @@ package io.kintsugi.gateway.web.document;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.common.authorization.BucketAccessRules;
 import io.kintsugi.common.authorization.CallerRules;
 import io.kintsugi.common.document.CompiledDocumentCache;
 import io.kintsugi.common.throttle.TenantTaskQueue;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.FindPublicObjects;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.PublicObjects;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.util.ArrayList;
@@ -73,6 +76,18 @@ public final class BucketDocumentLoader {
     return other == null
         ? share(key, enqueue(documents, formats))
         : other.compose(_ -> enqueue(documents, formats));
+  }
+
+  /// Returns whether an ACL makes some object of the bucket public.
+  public Future<Boolean> hasPublicObjects(String bucket, BucketAccessRules rules) {
+    var generation = rules.publicAclGeneration();
+    return generation == null
+        ? Future.succeededFuture(false)
+        : env.bus()
+            .request(
+                CatalogAttributeContract.FIND_PUBLIC_OBJECTS,
+                new FindPublicObjects(bucket, generation.stamp()))
+            .map(PublicObjects::exist);
   }
 
   /// Compiles the caller's access policies off the event loop, unless they are cached.

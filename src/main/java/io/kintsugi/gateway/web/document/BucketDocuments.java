@@ -2,10 +2,12 @@ package io.kintsugi.gateway.web.document;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.common.authorization.AclGeneration;
 import io.kintsugi.common.authorization.BucketAccessRules;
 import io.kintsugi.common.authorization.BucketPolicy;
 import io.kintsugi.common.authorization.ObjectOwnership;
 import io.kintsugi.common.authorization.PublicAccessBlock;
+import io.kintsugi.common.authorization.RestoredBucket;
 import io.kintsugi.common.document.CompiledDocumentCache;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.StoredBucketDocuments;
@@ -118,7 +120,10 @@ public final class BucketDocuments {
                       : compiled(DocumentFormat.POLICY),
                   ObjectOwnership.fromWireName(text(BucketDocumentKind.OWNERSHIP)),
                   block == null ? null : PublicAccessBlock.decode(block))
-              .withNamesOfPeers(stored.namesPeers(), Boolean.TRUE.equals(stored.replica()));
+              .withNamesOfPeers(stored.namesPeers(), Boolean.TRUE.equals(stored.replica()))
+              .withHistory(
+                  AclGeneration.of(text(BucketDocumentKind.ACL_GENERATION), block),
+                  RestoredBucket.decode(text(BucketDocumentKind.RESTORED)));
     }
     return accessRules;
   }

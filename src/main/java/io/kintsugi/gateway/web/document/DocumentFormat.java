@@ -28,7 +28,8 @@ public record DocumentFormat<T>(
           BucketPolicyParser::parse);
 
   /// What [BucketDocuments#accessRules] needs.
-  public static final List<DocumentFormat<?>> ACCESS_RULES = List.of(ACL, POLICY);
+  public static final List<DocumentFormat<?>> ACCESS_RULES =
+      List.of(ACL, POLICY, text(BucketDocumentKind.RESTORED));
 
   /// What [BucketDocuments#text] needs for a document that can be long.
   public static DocumentFormat<String> text(BucketDocumentKind kind) {

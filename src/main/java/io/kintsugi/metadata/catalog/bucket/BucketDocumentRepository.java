@@ -1,13 +1,16 @@
 package io.kintsugi.metadata.catalog.bucket;
 
+import io.kintsugi.common.authorization.AclGeneration;
 import io.kintsugi.common.authorization.PublicAccessBlock;
 import io.kintsugi.common.journal.StoredPolicyCodec;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.DocumentDigest;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.FindPublicObjects;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.FindUserReference;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.PublicObjects;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.StoredBucketDocuments;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.UserReference;
@@ -15,6 +18,7 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.changelog.BucketChanges.BucketDocumentSet;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
@@ -69,6 +73,13 @@ public final class BucketDocumentRepository {
              AND p.name IN ('retention', 'retention/' || n.name)
            ORDER BY p.name DESC LIMIT 1)) found
        WHERE require_bucket(n.name)
+      """;
+
+  private static final String FIND_PUBLIC =
+      """
+      SELECT FROM version WHERE bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1)
+         AND deleted_seq IS NULL AND public_acl_stamp(attributes) = $2
+       ORDER BY bucket_id, public_acl_stamp(attributes) LIMIT 1
       """;
 
   private static final String INSERT =
@@ -150,6 +161,12 @@ public final class BucketDocumentRepository {
         });
   }
 
+  Future<PublicObjects> findPublicObjects(FindPublicObjects request) {
+    return db.query(
+            FIND_PUBLIC, BucketRepository.requireStorableName(request.bucket()), request.stamp())
+        .map(rows -> new PublicObjects(rows.size() > 0));
+  }
+
   /// An owner's entry in an ACL allows nothing, and so does not count.
   ///
   /// A policy may hold escapes and numbers that `jsonb` refuses. It is therefore read as one JSON
@@ -169,7 +186,7 @@ public final class BucketDocumentRepository {
             UNION ALL SELECT 'the notification target ' || name FROM notification_target
              WHERE $1 = ANY (users)
             UNION ALL SELECT 'the ACL of object ' || key FROM version
-             WHERE deleted_seq IS NULL AND attributes ->> 'owner' IS DISTINCT FROM $1
+             WHERE (deleted_seq IS NULL OR retained) AND attributes ->> 'owner' IS DISTINCT FROM $1
                AND strpos(',' || (attributes ->> 'acl'), ',' || $1 || '=') > 0
             LIMIT 1
             """,
@@ -178,29 +195,40 @@ public final class BucketDocumentRepository {
             new UserReference(rows.size() == 0 ? null : rows.iterator().next().getString(0)));
   }
 
-  public Future<EmptyResponse> set(SetBucketDocument request) {
+  Future<EmptyResponse> set(SetBucketDocument request, DerivedDocuments derived) {
     var name = BucketRepository.requireStorableName(request.bucket());
     var content = request.content();
     requireValid(request.kind(), content);
     if (request.kind() == BucketDocumentKind.OBJECT_LOCK && content != null) {
       retentionCap.requireDefault(StoredPolicyCodec.decodeObjectLock(content));
     }
-    var change = new BucketDocumentSet(request.bucket(), request.kind().storedName(), content);
+    var kind = request.kind().storedName();
+    var expected =
+        PublicAccessBlock.INITIAL.equals(request.expectedContent())
+            ? ""
+            : request.expectedContent();
     return db.inTransaction(tx ->
-            lockOwner(tx, name, request.kind())
-                .compose(_ -> DocumentQuota.requireRoom(tx, name, change.kind(), content))
-                .compose(_ ->
-                    applyIfUnchanged(
-                        tx,
-                        change,
-                        PublicAccessBlock.INITIAL.equals(request.expectedContent())
-                            ? ""
-                            : request.expectedContent()))
-                .compose(rows ->
-                    rows.rowCount() == 0
-                        ? Future.<Void>succeededFuture()
-                        : ChangeSequencer.appendOne(tx, ChangeKind.BUCKET_DOCUMENT_SET, change)))
+            derived
+                .plan(tx, request)
+                .compose(changes -> lockOwner(tx, name, request.kind()).map(changes))
+                .compose(changes -> DocumentQuota.requireRoom(tx, name, kind, content).map(changes))
+                .compose(changes -> applyAndLog(tx, changes, kind, expected)))
         .map(_ -> new EmptyResponse());
+  }
+
+  /// @param expected what the document of this kind must be at present, unless it is null
+  private static Future<?> applyAndLog(
+      SqlConnection tx, List<BucketDocumentSet> changes, String kind, @Nullable String expected) {
+    var sequencer = new ChangeSequencer();
+    return SequentialFutures.forEach(
+            changes,
+            change ->
+                applyIfUnchanged(tx, change, change.kind().equals(kind) ? expected : null)
+                    .map(rows ->
+                        rows.rowCount() == 0
+                            ? 0
+                            : sequencer.addChange(ChangeKind.BUCKET_DOCUMENT_SET, change)))
+        .compose(_ -> sequencer.isEmpty() ? Future.<Long>succeededFuture() : sequencer.append(tx));
   }
 
   /// An absent row cannot be locked, so a new document is inserted only if no other transaction was
@@ -310,6 +338,11 @@ public final class BucketDocumentRepository {
   static void requireValid(BucketDocumentKind kind, @Nullable String content) {
     if (kind == BucketDocumentKind.LIFECYCLE) {
       throw KintsugiException.invalid("Lifecycle rules are changed through the expiry policy");
+    }
+    if (kind == BucketDocumentKind.ACL_GENERATION
+        && content != null
+        && !AclGeneration.isId(content)) {
+      throw KintsugiException.invalid("The ACL generation must be a hexadecimal number");
     }
     if (kind == BucketDocumentKind.OBJECT_LOCK) {
       if (content == null) {

@@ -4,6 +4,7 @@ import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.IGNORE_FENCE;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 
+import io.kintsugi.common.authorization.BucketAcl;
 import io.kintsugi.common.authorization.PublicAccessBlock;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
@@ -34,7 +35,7 @@ public final class CatalogBucketHandlers {
       boolean publicAcls) {
     var softDelete = new ReplicaSoftDelete(dispatcher, databases.general(), buckets);
     dispatcher.handle(SiteBucketContract.SET_REPLICA_SOFT_DELETE, CHECK_FENCE, softDelete::set);
-    registerBuckets(dispatcher, buckets, softDelete);
+    registerBuckets(dispatcher, buckets, softDelete, publicAcls);
     new SiteBucketRepository(dispatcher, databases.general(), buckets).register();
     var userQuotas = new UserQuotaRepository(databases.general());
     dispatcher.handle(CatalogContract.SET_USER_QUOTA, JOURNAL_SYNC, userQuotas::set);
@@ -49,7 +50,10 @@ public final class CatalogBucketHandlers {
   }
 
   private static void registerBuckets(
-      CatalogDispatcher dispatcher, BucketRepository buckets, ReplicaSoftDelete softDelete) {
+      CatalogDispatcher dispatcher,
+      BucketRepository buckets,
+      ReplicaSoftDelete softDelete,
+      boolean publicAcls) {
     dispatcher.handle(CatalogContract.GET_BUCKET, CHECK_FENCE, buckets::get);
     dispatcher.handle(
         CatalogContract.LIST_BUCKETS,
@@ -62,7 +66,10 @@ public final class CatalogBucketHandlers {
                   return dispatcher.lostRows().requireAllBuckets(request, names).map(list);
                 }));
     var rate = dispatcher.metadataRate();
-    var create = rate.byUser(CreateBucket::owner, request -> buckets.create(request, false));
+    var create =
+        rate.byUser(
+            CreateBucket::owner,
+            request -> buckets.create(publicAcls ? request : withoutPublicAcl(request), false));
     // A change of the quota is how an administrator ends the throttling. Nor may a tenant keep
     // soft delete from being turned on.
     var update =
@@ -99,6 +106,9 @@ public final class CatalogBucketHandlers {
       boolean publicAcls) {
     var lookups = new BucketDocumentRepository(databases.lookups(), retentionCap);
     var documents = new BucketDocumentRepository(databases.general(), retentionCap);
+    var derived = new DerivedDocuments(dispatcher.env(), publicAcls);
+    dispatcher.handle(
+        CatalogAttributeContract.FIND_PUBLIC_OBJECTS, CHECK_FENCE, documents::findPublicObjects);
     dispatcher.handle(
         CatalogAttributeContract.GET_BUCKET_DOCUMENTS,
         CHECK_FENCE,
@@ -117,7 +127,26 @@ public final class CatalogBucketHandlers {
             .byBucket(
                 request -> request.content() == null ? null : request.bucket(),
                 request ->
-                    dispatcher.invalidateDocuments(request.bucket(), documents.set(request))));
+                    dispatcher.invalidateDocuments(
+                        request.bucket(), documents.set(request, derived))));
+  }
+
+  /// The initial block would ignore the public entries.
+  private static CreateBucket withoutPublicAcl(CreateBucket request) {
+    var documents = new HashMap<>(request.documents());
+    documents.computeIfPresent(
+        BucketDocumentKind.ACL,
+        (_, text) -> {
+          var given = BucketAcl.decode(text);
+          return new BucketAcl(given.owner(), given.acl().withoutPublicEntries()).encode();
+        });
+    return new CreateBucket(
+        request.name(),
+        request.layout(),
+        request.bucketClass(),
+        request.region(),
+        documents,
+        request.owner());
   }
 
   /// Adding the block here covers every way in which a bucket or tree is created or recovered.

@@ -1,17 +1,30 @@
 package io.kintsugi.metadata.catalog.bucket;
 
+import static java.util.Objects.requireNonNullElseGet;
+
+import io.kintsugi.common.authorization.PublicAccessBlock;
+import io.kintsugi.common.authorization.RestoredBucket;
+import io.kintsugi.common.authorization.RestoredPolicy;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.core.changelog.BucketChanges.BucketDocumentSet;
 import io.kintsugi.core.changelog.BucketChanges.BucketRevived;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.retention.RetentionPolicyRepository;
 import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.SqlConnection;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeSet;
 
 /// Keeps and revives the deleted buckets that have soft delete (ADR 21).
 ///
@@ -22,6 +35,9 @@ public final class DeletedBuckets {
   /// Locks the predecessor of `$1`, so that a replay sees its purges in the same order.
   static final String FROM_PREDECESSOR =
       " FROM bucket WHERE deleted_name = $1 ORDER BY deleted_seq DESC LIMIT 1 FOR UPDATE";
+
+  private static final String LOCK_DELETED =
+      "SELECT * FROM bucket WHERE deleted_seq = $1 FOR UPDATE";
 
   private static final long MAX_PER_USER = 1_000;
   private static final long MAX_WITHOUT_OWNER = 10_000;
@@ -43,18 +59,69 @@ public final class DeletedBuckets {
     return BucketRepository.lockName(tx, name)
         .compose(_ -> BucketRepository.failIf(tx, taken, name, conflict))
         .compose(_ -> BucketDocumentRepository.awaitNameReleased(tx, name))
-        .compose(_ -> Database.run(tx, "SELECT revive_bucket($1, $2, now())", deletedSeq, name))
-        .compose(rows ->
-            rows.iterator().next().getValue(0) == null
-                ? Future.failedFuture(CatalogErrors.bucketNotFound(name))
-                : RetentionPolicyRepository.exemptFromGlobalRules(tx, name))
-        .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.BUCKET_REVIVED, change));
+        .compose(_ -> Database.run(tx, LOCK_DELETED, deletedSeq))
+        .map(rows -> restrictionsOf(BucketRepository.requireRow(rows, name), name))
+        .compose(documents ->
+            Database.run(tx, "SELECT revive_bucket($1, $2, now())", deletedSeq, name)
+                .compose(_ -> RetentionPolicyRepository.exemptFromGlobalRules(tx, name))
+                .compose(_ -> log(tx, change, documents)));
   }
 
-  /// Forgets the predecessor of a new bucket, unless it retains versions.
+  private static Future<?> log(
+      SqlConnection tx, BucketRevived revived, Map<BucketDocumentKind, String> documents) {
+    var sequencer = new ChangeSequencer();
+    sequencer.addChange(ChangeKind.BUCKET_REVIVED, revived);
+    return SequentialFutures.forEach(
+            List.copyOf(documents.entrySet()),
+            document -> {
+              var kind = document.getKey().storedName();
+              var change = new BucketDocumentSet(revived.name(), kind, document.getValue());
+              sequencer.addChange(ChangeKind.BUCKET_DOCUMENT_SET, change);
+              return BucketDocumentRepository.apply(tx, change);
+            })
+        .compose(_ -> sequencer.append(tx));
+  }
+
+  /// Returns whether the bucket of a row is deleted, and would be closed under this name.
+  public static boolean returnsClosed(Row bucket, String name) {
+    var deletedName = bucket.getString("deleted_name");
+    return deletedName != null
+        && !(deletedName.equals(name) && members(bucket, "deleted_documents").containsKey("open"));
+  }
+
+  /// Returns the documents that `revive_bucket` does not bring back by itself.
+  private static Map<BucketDocumentKind, String> restrictionsOf(Row bucket, String name) {
+    var oldName = bucket.getString("deleted_name");
+    var kept = members(bucket, "deleted_documents");
+    var documents = new EnumMap<BucketDocumentKind, String>(BucketDocumentKind.class);
+    if (kept.getValue(BucketDocumentKind.POLICY.storedName()) instanceof String policy) {
+      RestoredPolicy.of(policy, oldName, name)
+          .ifPresent(denials -> documents.put(BucketDocumentKind.POLICY, denials));
+    }
+    if (kept.getValue(BucketDocumentKind.PUBLIC_ACCESS_BLOCK.storedName()) instanceof String block
+        && !PublicAccessBlock.decode(block).flags().isEmpty()) {
+      documents.put(BucketDocumentKind.PUBLIC_ACCESS_BLOCK, block);
+    }
+    var earlier = RestoredBucket.decode(kept.getString(BucketDocumentKind.RESTORED.storedName()));
+    var names = new TreeSet<>(earlier.formerNames());
+    members(bucket, "former_names").forEach(former -> names.add((String) former.getValue()));
+    names.add(oldName);
+    names.remove(name);
+    var restored = new RestoredBucket(returnsClosed(bucket, name), List.copyOf(names));
+    documents.put(BucketDocumentKind.RESTORED, restored.encode());
+    return documents;
+  }
+
+  private static JsonObject members(Row row, String column) {
+    return requireNonNullElseGet(row.getJsonObject(column), JsonObject::new);
+  }
+
+  /// Notes that the predecessor of a new bucket has lost its name, and forgets it unless it retains
+  /// versions.
   public static Future<?> dropEmptyPredecessor(SqlConnection tx, String name) {
     var sql = "SELECT drop_deleted_bucket(bucket_id, deleted_seq) FROM (SELECT *";
-    return Database.run(tx, sql + FROM_PREDECESSOR + ") predecessor", name);
+    return Database.run(tx, "SELECT mark_name_reused($1)", name)
+        .compose(_ -> Database.run(tx, sql + FROM_PREDECESSOR + ") predecessor", name));
   }
 
   /// Bounds the rows that creating and deleting buckets with soft delete can leave behind.

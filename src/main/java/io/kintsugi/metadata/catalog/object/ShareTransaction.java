@@ -62,12 +62,24 @@ public final class ShareTransaction {
   private final ShareVersions request;
   private final RuntimeEnvironment env;
   private final RetentionCap retentionCap;
+  private final Map<String, Map<String, String>> restoredAccess;
   private final Map<String, Row> sources = new HashMap<>();
   private final Map<String, CommitResult> committedCopies = new HashMap<>();
   private final List<UUID> owners = new ArrayList<>();
 
   public ShareTransaction(
       ShareVersions request, RuntimeEnvironment env, RetentionCap retentionCap) {
+    this(request, env, retentionCap, Map.of());
+  }
+
+  /// @param restoredAccess the owner, the ACL and the tags for the restored versions, by the id of
+  ///   their source. One that is missing keeps the owner and the tags of its source.
+  public ShareTransaction(
+      ShareVersions request,
+      RuntimeEnvironment env,
+      RetentionCap retentionCap,
+      Map<String, Map<String, String>> restoredAccess) {
+    this.restoredAccess = restoredAccess;
     this.request = request;
     this.env = env;
     this.retentionCap = retentionCap;
@@ -211,17 +223,23 @@ public final class ShareTransaction {
             : given.attributes());
   }
 
-  /// Omits the ACL, which an attacker may have set, and a retention that has ended.
+  /// Omits a retention that has ended.
   private Map<String, String> restoredAttributes(
       LockedBucket bucket, Row source, Map<String, String> stored) {
-    var kept = new ArrayList<>(List.of(VersionAttributes.OWNER, VersionAttributes.TAG_PREFIX));
+    var access = restoredAccess.get(SqlIds.hex(source.getUUID(0)));
+    var kept = new ArrayList<String>();
+    if (access == null) {
+      kept.addAll(List.of(VersionAttributes.OWNER, VersionAttributes.TAG_PREFIX));
+    }
     if (bucket.objectLock() != null) {
       var retention = ObjectRetention.fromAttributes(stored);
       var now = TrustedTime.nowOf(source, env.clock().instant());
       boolean binding = retention != null && retention.until().isAfter(now);
       kept.add(binding ? VersionAttributes.LOCK_PREFIX : VersionAttributes.LEGAL_HOLD);
     }
-    return VersionAttributes.select(stored, kept);
+    var attributes = new HashMap<>(VersionAttributes.select(stored, kept));
+    attributes.putAll(access == null ? Map.of() : access);
+    return attributes;
   }
 
   /// Adds the references first, because a new version can overwrite its own source.

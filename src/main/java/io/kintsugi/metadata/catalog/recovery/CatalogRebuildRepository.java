@@ -338,6 +338,7 @@ public final class CatalogRebuildRepository {
                         Database.run(tx, CLOSE_SESSIONS),
                         BucketUsageCounters.recount(tx),
                         Database.run(tx, "SELECT rebuild_retention_state()"),
+                        Database.run(tx, "SELECT close_earlier_restores()"),
                         Database.run(tx, ENQUEUE_MISSED_SHARDS),
                         Database.run(tx, RESET_BUCKET_SEQUENCE),
                         Database.run(tx, TRUNCATE_BEFORE_GAP),

@@ -30,6 +30,8 @@ import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
+import io.kintsugi.metadata.catalog.object.ObjectRowMapper;
+import io.kintsugi.metadata.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.metadata.catalog.object.RetentionCap;
 import io.kintsugi.metadata.catalog.object.ShareTransaction;
 import io.kintsugi.metadata.catalog.object.SiteWriteFence;
@@ -43,6 +45,8 @@ import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// Stores restores and runs their pages.
@@ -76,9 +80,10 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
            WHERE state <> 'running' AND dry_run = $8) ended
            WHERE n >= CASE WHEN $8 OR finished < (SELECT trusted_now()) - interval '7 days' THEN 100 ELSE 10000 END)
       )
-      INSERT INTO bucket_restore
+      INSERT INTO bucket_restore (id, bucket, bucket_created, to_time, prefixes, keys, version_id,
+        remove_newer, dry_run, retained_since, has_expiry, started, started_seq, closes)
       SELECT $1, coalesce(name, deleted_name), created, $3, $4, $5, $6, $7, $8, retained_since, $9,
-             clock_timestamp(), (SELECT seq FROM change_sequence)
+             clock_timestamp(), (SELECT seq FROM change_sequence), $10
         FROM bucket WHERE bucket_id = $2 RETURNING *
       """;
 
@@ -177,7 +182,8 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
                 versionId,
                 scope.removeNewer(),
                 scope.dryRun(),
-                rules.stream().anyMatch(rule -> ObjectExpirer.appliesTo(rule, SweepPhase.CURRENT))))
+                rules.stream().anyMatch(rule -> ObjectExpirer.appliesTo(rule, SweepPhase.CURRENT)),
+                DeletedBuckets.returnsClosed(bucket, name)))
         .map(rows -> toRestore(requireRow(rows)));
   }
 
@@ -251,10 +257,12 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
     return Database.run(tx, lock, name, task.getValue("bucket_created"), scope.dryRun())
         .map(buckets -> requireHistoryKept(buckets, task, scope))
         .compose(bucket ->
-            BucketHistoryQuery.readPage(tx, bucket, scope, task.getLong("started_seq"), next))
-        .compose(page ->
-            apply(tx, restore, page.rows())
-                .compose(sums -> Database.run(tx, ADVANCE, restore.id().id(), page.next(), sums)))
+            BucketHistoryQuery.readPage(tx, bucket, scope, task.getLong("started_seq"), next)
+                .compose(page ->
+                    findAccess(tx, restore, bucket, page.rows())
+                        .compose(access -> apply(tx, restore, page.rows(), access))
+                        .compose(sums ->
+                            Database.run(tx, ADVANCE, restore.id().id(), page.next(), sums))))
         .onSuccess(_ -> CrashPoint.RESTORE_PAGE_COMMITTING.hit())
         .map(rows -> toRestore(requireRow(rows)));
   }
@@ -274,35 +282,63 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
     return bucket;
   }
 
+  private static RestoreEffect effectOf(Restore restore, Row row) {
+    var effect = RestoreEffect.valueOf(row.getString("effect"));
+    boolean removed = effect == RestoreEffect.NEWER && restore.scope().removeNewer();
+    return removed ? RestoreEffect.REMOVED : effect;
+  }
+
+  /// Locks the keys first, so that no change of an ACL or a tag is overlooked.
+  private Future<Map<String, RestoredAccess>> findAccess(
+      SqlConnection tx, Restore restore, Row bucket, List<Row> page) {
+    var name = restore.id().bucket();
+    var written = page.stream().filter(row -> effectOf(restore, row).writes()).toList();
+    Future<?> locked =
+        restore.scope().dryRun() || written.isEmpty()
+            ? Future.succeededFuture()
+            : ObjectRowMapper.lockHeads(
+                tx, written.stream().map(row -> new BucketKey(name, row.getString("entry"))));
+    var targets =
+        written.stream().map(row -> row.getUUID("target_id")).filter(Objects::nonNull).toList();
+    return locked.compose(
+        _ -> RestoredAccessQuery.run(env, tx, bucket.getInteger("bucket_id"), name, targets));
+  }
+
   /// Returns the restore's new counts.
-  private Future<JsonObject> apply(SqlConnection tx, Restore restore, List<Row> page) {
+  private Future<JsonObject> apply(
+      SqlConnection tx, Restore restore, List<Row> page, Map<String, RestoredAccess> accessById) {
     var counts = new HashMap<>(restore.counts());
     var writes = new ArrayList<SharedVersion>();
-    var effects = new ArrayList<RestoreEffect>();
+    var labelsOfWrites = new ArrayList<List<String>>();
+    var attributes = new HashMap<String, Map<String, String>>();
     for (var row : page) {
-      var effect = RestoreEffect.valueOf(row.getString("effect"));
-      if (effect == RestoreEffect.NEWER && restore.scope().removeNewer()) {
-        effect = RestoreEffect.REMOVED;
-      }
+      var target = SqlRows.hexOrNull(row, "target_id");
+      var access = target == null ? null : accessById.get(target);
+      var effect =
+          access != null && access.sameAsHead() ? RestoreEffect.UNCHANGED : effectOf(restore, row);
+      var labels =
+          effect.writes() && access != null && access.aclReduced()
+              ? List.of(effect.label(), BucketRestoreContract.ACL_REDUCED)
+              : List.of(effect.label());
       if (effect.writes() && !restore.scope().dryRun()) {
         var key = row.getString("entry");
-        writes.add(
-            new SharedVersion(
-                key, SqlRows.hexOrNull(row, "target_id"), SqlRows.hexOrNull(row, "head_id"), null));
-        effects.add(effect);
+        writes.add(new SharedVersion(key, target, SqlRows.hexOrNull(row, "head_id"), null));
+        labelsOfWrites.add(labels);
       } else {
-        counts.merge(effect.label(), 1L, Long::sum);
+        labels.forEach(label -> counts.merge(label, 1L, Long::sum));
       }
     }
+    accessById.forEach((id, access) -> attributes.put(id, access.attributes()));
     var request = new ShareVersions(restore.id().bucket(), writes, /* restore= */ true);
     var written =
         writes.isEmpty()
             ? Future.succeededFuture(new ShareResults(List.of()))
-            : new ShareTransaction(request, env, lockCap).run(tx);
+            : new ShareTransaction(request, env, lockCap, attributes).run(tx);
     return written.map(shared -> {
-      for (int i = 0; i < effects.size(); i++) {
+      for (int i = 0; i < writes.size(); i++) {
         boolean committed = shared.results().get(i).outcome() == ShareOutcome.COMMITTED;
-        counts.merge((committed ? effects.get(i) : RestoreEffect.SKIPPED).label(), 1L, Long::sum);
+        var labels = committed ? labelsOfWrites.get(i) : List.of(RestoreEffect.SKIPPED.label());
+        labels.forEach(label -> counts.merge(label, 1L, Long::sum));
       }
       return new JsonObject(new HashMap<String, Object>(counts));
     });
@@ -318,8 +354,10 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
   private static Restore toRestore(Row row) {
     var to = SqlRows.instantOrNull(row, "to_time");
     var counts = new HashMap<String, Long>();
-    for (var effect : LabeledEnum.labels(RestoreEffect.class)) {
-      counts.put(effect, row.getJsonObject("counts").getLong(effect, 0L));
+    var labels = new ArrayList<>(LabeledEnum.labels(RestoreEffect.class));
+    labels.add(BucketRestoreContract.ACL_REDUCED);
+    for (var label : labels) {
+      counts.put(label, row.getJsonObject("counts").getLong(label, 0L));
     }
     return new Restore(
         new RestoreId(row.getString("bucket"), row.getString("id")),
@@ -334,6 +372,7 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
         counts,
         BucketHistoryQuery.isComplete(row, to),
         row.getBoolean("has_expiry"),
+        row.getBoolean("closes"),
         BucketHistoryQuery.time(row, "started"),
         SqlRows.instantOrNull(row, "finished"),
         row.getString("error"));

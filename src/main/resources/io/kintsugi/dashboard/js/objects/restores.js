@@ -86,7 +86,8 @@ function RestoreDialog({ name, scope, deleted, title = `Restore ${name}?` }) {
           label="Remove ${format.plural(run.counts.newer, 'object')} that did not exist then" />`}
       ${deleted && html`
         <${Field} name="as" label="Name of the bucket" value=${name} required pattern=${NAME_RULE.pattern}
-          help="Choose another if this one is in use again. The bucket returns without the settings that grant access or delete data." />`}
+          help="Choose another if this one is in use again. The bucket returns without the settings that grant access or delete data,
+            and under another name only for administrators, until you open it in its access settings." />`}
     <//>`;
 }
 
@@ -111,6 +112,7 @@ const COLUMNS = [
     ${format.count(counts.returned)} came back, ${format.count(counts.changed)} changed, ${format.count(counts.removed)} removed,
     ${' '}${format.count(counts.unchanged + counts.newer)} kept
     <${Detail}>${counts.skipped > 0 && `${format.count(counts.skipped)} skipped, because a client changed them meanwhile`}<//>
+    <${Detail}>${counts.acl_reduced > 0 && `${format.count(counts.acl_reduced)} without their public or withdrawn ACL entries`}<//>
     <${Detail}>${error}<//>`],
   ['Started', ({ started }) => html`<${Time} value=${started} />`],
   ['', (restore) => html`<${RestoreActions} restore=${restore} />`, 'row-actions'],

@@ -143,7 +143,7 @@ function BlockDialog({ name, block }) {
       <div class="full" onChange=${onChange}><${Choices} name="flags" label="Protections" options=${BLOCKS} value=${block.flags} /></div>
       ${lifted && html`
         <${Field} name="confirm" type="checkbox" required label="Lift this protection"
-          help="Public policies and ACLs that have been ignored or refused can then take effect." />`}
+          help="A public policy and new public ACLs can then take effect. ACLs that have been ignored stay so." />`}
     <//>`;
 }
 
@@ -156,13 +156,23 @@ function BlockCard({ settings: { name, public_access_block: block }, editable })
     <//>`;
 }
 
+const ClosedNotice = ({ name, policy }) => html`
+  <div class="alert alert-warning" role="status">
+    <p>Since its restore, only administrators can use this bucket. Check the grants for its name. Saving its policy opens it too.</p>
+    <${ConfirmButton} label="Open" title="Open ${name}?" done="Opened" action=${() => savePolicy(name, policy.document, policy.revision)}>
+      Every grant and access policy that matches its name then applies.
+    <//>
+  </div>`;
+
 export function AccessTab({ settings, allows }) {
   return html`
+    ${settings.closed && html`<${ClosedNotice} name=${settings.name} policy=${settings.policy} />`}
     ${settings.public?.by_policy && html`
       <div class="alert alert-warning" role="status">The policy makes data public: anyone can use it without signing in.</div>`}
-    ${settings.public?.by_acl && html`
+    ${(settings.public?.by_acl || settings.public?.by_object_acl) && html`
       <div class="alert alert-warning" role="status">
-        An S3 client has given this bucket a public ACL. To cancel it, ignore public ACLs under "Block public access".
+        An S3 client has given ${settings.public.by_acl ? 'this bucket' : 'objects in this bucket'} a public ACL.
+        To cancel it, ignore public ACLs under "Block public access".
       </div>`}
     ${settings.policy && html`<${PolicyCard} settings=${settings} editable=${allows('PutBucketPolicy')} />`}
     ${settings.public_access_block && html`<${BlockCard} settings=${settings} editable=${allows('PutBucketPublicAccessBlock')} />`}`;

@@ -53,7 +53,7 @@ export function BucketSettings({ query }) {
   }
   const isTree = settings.data ? !settings.data.bucket : !query.get('bucket');
   const base = isTree ? url`#/buckets?tree=${name}` : url`#/buckets?bucket=${name}`;
-  const exposed = settings.data?.public?.by_policy || settings.data?.public?.by_acl;
+  const exposed = Object.values(settings.data?.public ?? {}).includes(true);
   return html`
     <${PageHeader} title=${name} subtitle=${html`Settings of the ${isTree ? 'tree' : 'bucket'} ${exposed && html`<${PublicMark} />`}`}>
       <a class="btn btn-default" href="#/buckets"><${Icon} name="arrow-left" /> All buckets</a>

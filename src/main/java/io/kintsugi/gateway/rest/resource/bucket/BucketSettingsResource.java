@@ -165,12 +165,24 @@ public final class BucketSettingsResource {
             CONCURRENT_LOOKUPS,
             each ->
                 each.reloadIfExists(loader)
-                    .map(access ->
-                        access.allows(S3Action.GET_BUCKET_POLICY_STATUS)
-                            && (access.rules().isOpenedByPolicy() || access.rules().isOpenedByAcl())
-                            && exposed.add(access.bucket())))
+                    .compose(this::describeExposure)
+                    .map(causes ->
+                        causes.getMap().containsValue(true) && exposed.add(each.bucket())))
         .map(_ -> names.stream().distinct().filter(exposed::contains).toList())
         .map(found -> RestResponse.data(JsonObject.of("public", found)));
+  }
+
+  /// Returns what opens the bucket to everyone, which is empty if the caller may not know.
+  private Future<JsonObject> describeExposure(BucketSettingAccess access) {
+    if (!access.allows(S3Action.GET_BUCKET_POLICY_STATUS)) {
+      return Future.succeededFuture(new JsonObject());
+    }
+    var rules = access.rules();
+    return loader
+        .hasPublicObjects(access.bucket(), rules)
+        .map(found ->
+            JsonObject.of("by_policy", rules.isOpenedByPolicy(), "by_acl", rules.isOpenedByAcl())
+                .put("by_object_acl", found));
   }
 
   private Future<RestResponse> get(RestRequest request) {
@@ -182,7 +194,10 @@ public final class BucketSettingsResource {
                     found.isEmpty()
                         ? Future.<JsonObject>succeededFuture()
                         : buckets.describe(found.get()))
-                .map(bucket -> RestResponse.data(toJson(access).put("bucket", bucket))));
+                .compose(bucket ->
+                    describeExposure(access)
+                        .map(exposure -> toJson(access, exposure).put("bucket", bucket))))
+        .map(RestResponse::data);
   }
 
   /// Returns empty for a tree.
@@ -196,17 +211,14 @@ public final class BucketSettingsResource {
                 : Future.failedFuture(cause));
   }
 
-  private static JsonObject toJson(BucketSettingAccess access) {
+  private static JsonObject toJson(BucketSettingAccess access, JsonObject exposure) {
     var allowed = REPORTED_ACTIONS.stream().filter(access::allows).map(S3Action::policyName);
     var json = JsonObject.of("name", access.bucket(), "allowed", allowed.toList());
     if (access.allows(S3Action.GET_LIFECYCLE)) {
       json.put("has_lifecycle_rules", access.has(BucketDocumentKind.LIFECYCLE));
     }
-    if (access.allows(S3Action.GET_BUCKET_POLICY_STATUS)) {
-      var rules = access.rules();
-      json.put(
-          "public",
-          JsonObject.of("by_policy", rules.isOpenedByPolicy(), "by_acl", rules.isOpenedByAcl()));
+    if (!exposure.isEmpty()) {
+      json.put("public", exposure).put("closed", access.rules().isClosed());
     }
     for (var section : Section.values()) {
       if (access.allows(section.readAction)) {
@@ -453,7 +465,8 @@ public final class BucketSettingsResource {
                 requireOrdinaryName(access.bucket()),
                 kind,
                 text,
-                revision.isPresent() ? present : null));
+                revision.isPresent() ? present : null,
+                /* byClient= */ true));
   }
 
   private static String requireOrdinaryName(String name) {

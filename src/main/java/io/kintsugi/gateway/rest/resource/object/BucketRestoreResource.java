@@ -141,6 +141,11 @@ public record BucketRestoreResource(RuntimeEnvironment env) {
       warnings.add(
           "Expiry rules apply to this bucket. They spare the restored objects for seven days, so check them before then.");
     }
+    if (restore.closes()) {
+      warnings.add(
+          "The bucket returns closed to all but administrators, because its name has belonged to other data or its policy was not kept. Check the grants for its name and its policy, then run 'kintsugi buckets open %s'."
+              .formatted(restore.id().bucket()));
+    }
     return JsonObject.of("id", restore.id().id(), "bucket", restore.id().bucket())
         .put("to", scope.to())
         .put("prefixes", scope.prefixes())

@@ -67,6 +67,10 @@ final class BucketRestoreCommand extends Subcommand implements Callable<Integer>
     var restore = follow(api().post(path(bucket), body));
     var state = restore.path("state").asText();
     printMessage(restore, (dryRun ? "Dry run " : "Restore ") + state + ": " + describe(restore));
+    long reduced = restore.path("counts").path("acl_reduced").asLong();
+    if (reduced > 0) {
+      progressOut().printf("%d are without their public or withdrawn ACL entries.%n", reduced);
+    }
     if (restore.hasNonNull("error")) {
       err().println("kintsugi: " + restore.path("error").asText());
     }

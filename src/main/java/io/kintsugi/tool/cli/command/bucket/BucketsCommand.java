@@ -91,6 +91,16 @@ public final class BucketsCommand extends CollectionCommand {
     return put(name, body);
   }
 
+  @Command(description = "Lets others than administrators use a restored bucket.")
+  int open(@Parameters(paramLabel = "BUCKET") String name) {
+    var settings = api().get(path(name) + "/settings");
+    if (!settings.path("closed").asBoolean()) {
+      return printMessage(settings, "Bucket " + name + " is open already");
+    }
+    var saved = api().put(path(name) + "/policy", settings.path("policy"), null);
+    return printMessage(saved, "Opened bucket " + name + " to the grants for its name");
+  }
+
   @Command(description = "Removes an empty bucket.")
   int remove(@Parameters(paramLabel = "BUCKET") String name) {
     return printMessage(api().delete(path(name)), "Removed bucket " + name);

@@ -47,6 +47,7 @@ class BucketRestoreResourceTest extends RestFixture {
             counts,
             false,
             true,
+            true,
             TIME,
             null,
             null);
@@ -62,7 +63,7 @@ class BucketRestoreResourceTest extends RestFixture {
             "kintsugi buckets restore photos --prefix=-a/ --key='it'\\''s $x' --to "
                 + TIME
                 + " --remove-newer");
-    assertThat(started.getJsonArray("warnings")).hasSize(2);
+    assertThat(started.getJsonArray("warnings")).hasSize(3);
     call("GET", "/restores", null, 200);
     call("GET", "/restores/{id}", null, 200);
     call("DELETE", "/restores/{id}", null, 200);

@@ -1,0 +1,91 @@
+package io.kintsugi.common.authorization;
+
+import io.kintsugi.core.Pure;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+
+/// Compares sets of tags by what policies make of them, so that a restore undoes no restriction.
+///
+/// One set *opens* an object more than another if only it meets the tag conditions of some Allow
+/// statement, or only the other meets those of some Deny statement.
+@Pure
+public final class TagRestrictions {
+  private record TagTest(boolean allow, List<PolicyCondition> conditions) {
+    boolean opens(Map<String, String> tags, String user) {
+      var evaluation = new PolicyEvaluation();
+      boolean met =
+          conditions.stream()
+              .allMatch(
+                  c -> c.isMet(ConditionValues.optional(tags.get(tagOf(c))), user, evaluation));
+      return met == allow;
+    }
+  }
+
+  private final List<TagTest> tests;
+  private final Set<String> testedKeys = new TreeSet<>();
+
+  public TagRestrictions(List<BucketPolicy> policies) {
+    tests =
+        policies.stream()
+            .flatMap(p -> Stream.concat(p.allowStatements().stream(), p.denyStatements().stream()))
+            .map(statement ->
+                new TagTest(
+                    statement.allow(),
+                    statement.conditions().stream()
+                        .filter(PolicyCondition::usesExistingTag)
+                        .toList()))
+            .filter(test -> !test.conditions().isEmpty())
+            .toList();
+    tests.forEach(test -> test.conditions().forEach(c -> testedKeys.add(tagOf(c))));
+  }
+
+  private static String tagOf(PolicyCondition condition) {
+    return condition.key().substring(ConditionKeys.EXISTING_TAG_PREFIX.length());
+  }
+
+  /// Returns the tags for restored data that has had other tags since. If the old ones would open
+  /// anything again, those that policies test stay as they were last.
+  public Map<String, String> afterRetagging(Map<String, String> old, Map<String, String> latest) {
+    return opensMore(old, latest) ? take(old, latest, testedKeys) : old;
+  }
+
+  /// Returns the tags for restored data that other content has replaced. It takes those tags of
+  /// that content which only restrict, because an attacker may have written it.
+  public Map<String, String> afterOverwrite(Map<String, String> old, Map<String, String> latest) {
+    var keys = testedKeys.stream().filter(latest::containsKey).toList();
+    var result = stricter(old, take(old, latest, keys));
+    for (var key : keys) {
+      result = stricter(result, take(result, latest, List.of(key)));
+    }
+    return result;
+  }
+
+  private Map<String, String> stricter(Map<String, String> present, Map<String, String> other) {
+    return opensMore(present, other) && !opensMore(other, present) ? other : present;
+  }
+
+  private static Map<String, String> take(
+      Map<String, String> tags, Map<String, String> from, Collection<String> keys) {
+    var result = new HashMap<>(tags);
+    keys.forEach(key -> result.compute(key, (_, _) -> from.get(key)));
+    return result;
+  }
+
+  /// A condition can compare a tag with the caller's name, so each value is tried as that name.
+  private boolean opensMore(Map<String, String> tags, Map<String, String> other) {
+    if (tags.equals(other)) {
+      return false;
+    }
+    var users = new HashSet<>(tags.values());
+    users.addAll(other.values());
+    return tests.stream()
+        .anyMatch(test ->
+            users.stream().anyMatch(user -> test.opens(tags, user) && !test.opens(other, user)));
+  }
+}
