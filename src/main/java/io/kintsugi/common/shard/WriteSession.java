@@ -9,7 +9,7 @@ import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.TreeSet;
-import java.util.function.IntSupplier;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -19,15 +19,15 @@ public final class WriteSession {
   private final String sessionId;
   private final long sessionBits;
   private final long leaseMillis;
-  private final IntSupplier generation;
+  private final LongSupplier firstCounter;
   private final TreeSet<Long> reservedCounters = new TreeSet<>();
-  private long nextCounter;
+  private long nextCounter = 1;
   private long leaseExpiryNanos;
   private boolean invalid;
 
-  /// @param generation the key generation that new ids carry
-  WriteSession(Session session, long requestedNanos, IntSupplier generation) {
-    this.generation = generation;
+  /// @param firstCounter the lowest counter of new ids, which names their key generation
+  WriteSession(Session session, long requestedNanos, LongSupplier firstCounter) {
+    this.firstCounter = firstCounter;
     sessionId = session.sessionId();
     sessionBits = HexFormat.fromHexDigitsToLong(sessionId);
     leaseMillis = session.leaseMillis();
@@ -92,8 +92,7 @@ public final class WriteSession {
   }
 
   private void skipToGeneration() {
-    long base = WriteId.firstCounter(generation.getAsInt()) | WriteId.FORMAT_5_BIT;
-    nextCounter = Math.max(nextCounter, base + 1);
+    nextCounter = Math.max(nextCounter, firstCounter.getAsLong());
   }
 
   /// Returns the lowest counter for which a commit may still be requested.

@@ -13,11 +13,12 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.MessageBus.Registration;
 import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.core.format.WriteId;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
-import java.util.function.IntSupplier;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,7 +36,7 @@ public final class WriteSessionManager {
   private final IdlePacer pacer;
   private final ShardDiscarder discarder;
   private final String holder;
-  private final IntSupplier generation;
+  private final LongSupplier firstCounter;
   private final Consumer<WriteSession> onLost;
   private final Registration fenceSubscription;
   private @Nullable WriteSession current;
@@ -48,16 +49,16 @@ public final class WriteSessionManager {
 
   /// @param onLost called, possibly more than once, when a session expires or is invalidated
   public WriteSessionManager(RuntimeEnvironment env, String holder, Consumer<WriteSession> onLost) {
-    this(env, holder, () -> 0, onLost);
+    this(env, holder, () -> WriteId.firstShardCounter(0), onLost);
   }
 
-  /// @param generation the key generation of the segments or packs that get their ids from here
+  /// @param firstCounter the lowest counter of the segments or packs that get their ids from here
   public WriteSessionManager(
       RuntimeEnvironment env,
       String holder,
-      IntSupplier generation,
+      LongSupplier firstCounter,
       Consumer<WriteSession> onLost) {
-    this.generation = generation;
+    this.firstCounter = firstCounter;
     this.env = env;
     this.onLost = onLost;
     pacer = new IdlePacer(env);
@@ -105,7 +106,7 @@ public final class WriteSessionManager {
             new OpenSession(holder, env.processId()),
             OPEN_TIMEOUT_MILLIS)
         .map(response -> {
-          var session = new WriteSession(response, requestedNanos, generation);
+          var session = new WriteSession(response, requestedNanos, firstCounter);
           LOG.debug(
               "Write session opened session={} leaseMillis={}",
               session.sessionId(),

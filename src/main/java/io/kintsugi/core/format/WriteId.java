@@ -15,14 +15,19 @@ public record WriteId(long session, long counter) implements Comparable<WriteId>
   /// or journal file.
   private static final int GENERATION_SHIFT = 44;
 
-  /// Set in every counter, and in the number of every journal file, since store format 5. What
-  /// lacks it can show the digests of encrypted objects, and is rewritten. The catalog's function
-  /// `before_format_5` tests the same bit.
+  /// Set in every write and attempt id, and in the number of every journal file, since store format
+  /// 5. What lacks it can show the digests of encrypted objects, and is rewritten. The catalog's
+  /// function `before_format_5` tests the same bit.
   public static final long FORMAT_5_BIT = 1L << (GENERATION_SHIFT - 1);
 
   /// Returns the lowest counter of a key generation.
   public static long firstCounter(int generation) {
     return (long) generation << GENERATION_SHIFT;
+  }
+
+  /// Returns the first counter that a session issues for segments and attempts.
+  public static long firstShardCounter(int generation) {
+    return firstCounter(generation) | FORMAT_5_BIT | 1;
   }
 
   public static int generationOf(long counter) {

@@ -14,6 +14,7 @@ import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.core.format.WriteId;
 import io.kintsugi.storage.object.read.HedgedReadController;
 import io.kintsugi.storage.object.read.ObjectReaderFactory;
 import io.kintsugi.storage.object.read.PrefetchBudget;
@@ -72,7 +73,8 @@ public final class ObjectVerticle extends FeatureVerticle<ObjectVerticle.Setting
   private Future<Void> registerHandlers(RuntimeEnvironment env, KeyRing keys) {
     var dataPathConfig = settings().dataPath();
     var sessionManager =
-        new WriteSessionManager(env, "object", () -> keys.generations().active(), _ -> {});
+        new WriteSessionManager(
+            env, "object", () -> WriteId.firstShardCounter(keys.generations().active()), _ -> {});
     sessions = sessionManager;
     var packPlacements = new PackPlacementCache(env);
     var origins = new OriginStateCache(env);

@@ -18,6 +18,7 @@ import io.kintsugi.core.format.PackName;
 import io.kintsugi.core.format.PackRecord;
 import io.kintsugi.core.format.ShardHeader;
 import io.kintsugi.core.format.StoragePaths;
+import io.kintsugi.core.format.WriteId;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.support.OperationBudget;
@@ -54,7 +55,10 @@ public final class PackStore {
     this.origin = origin;
     sessions =
         new WriteSessionManager(
-            origin.env(), "origin/" + origin.id(), origin.keyState()::generation, _ -> {});
+            origin.env(),
+            "origin/" + origin.id(),
+            () -> WriteId.firstCounter(origin.keyState().generation()),
+            _ -> {});
     writer = new PackWriter(origin, sessions);
     handles = new PackHandleCache(origin::closeAsync);
     origin.setBackendChangeListener(() -> {
