@@ -41,7 +41,7 @@ final class DigestSearch {
           var text = file.endsWith(JournalFileName.BALLAST_PATH) ? "" : read(file);
           namesByDigest.forEach((digest, name) -> {
             if (text.contains(digest)) {
-              found.add(name + " in " + origin.getParent().relativize(file));
+              found.add(name + " in " + file);
             }
           });
         }

@@ -9,6 +9,7 @@ import io.kintsugi.core.format.PartialManifest.Upload;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 /// Tests that the footer of an encrypted object shows no digest of its plaintext.
@@ -21,7 +22,7 @@ class EncryptedManifestTest {
       Map.of("x-kintsugi-data-key", "c1.AAAA", "x-amz-checksum-crc32", CRC, ":import:etag", MD5);
 
   private static PartialManifest draft(
-      Upload upload, Segment segment, Map<String, String> headers) {
+      @Nullable Upload upload, Segment segment, Map<String, String> headers) {
     return new PartialManifest(
         new WriteId(1, 2),
         "bucket",
