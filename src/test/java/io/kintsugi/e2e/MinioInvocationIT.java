@@ -250,7 +250,7 @@ class MinioInvocationIT {
           .contains("ignored: MINIO_UPDATE")
           .noneMatch(line -> line.contains("secret-key") || line.contains("KINTSUGI_TOKEN="));
       assertThat(addFileOrigin(node, secrets)).contains("holds secrets");
-      assertThat(addFileOrigin(node, work.resolve("data2"))).contains("cluster.key");
+      assertThat(addFileOrigin(node, work.resolve("data2"))).contains("CONFLICT");
       assertRootSecretEndsNoRetention(node, s3);
       assertThat(cli(node, "cluster-key", "rotate").code()).isZero();
       var newKey = work.resolve("data2/kintsugi_store/cluster.key.new");

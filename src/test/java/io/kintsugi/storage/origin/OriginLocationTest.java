@@ -353,6 +353,15 @@ class OriginLocationTest {
   }
 
   @Test
+  void keyCopyOnAVolumeWithoutAnOriginIsNotExposed() throws Exception {
+    var store = Files.createDirectories(directory.resolve("volume/kintsugi_store"));
+    fixture.with("nodeFiles", JsonArray.of(store + "/cluster.key")).origin("disk").start();
+    for (var path : List.of(store, directory.resolve("volume"))) {
+      assertFails(CONFLICT, "holds secrets", () -> create("new", OriginRole.FILES, path));
+    }
+  }
+
+  @Test
   void directoryAboveTheShardsOfAnotherNodeIsRefused() throws Exception {
     var shards = Files.createDirectories(directory.resolve("peer/origins/disk-1"));
     Files.createFile(shards.resolve(OriginMarker.FILE_NAME));
