@@ -89,7 +89,7 @@ public record ClusterKeyCopy(Path directory, RootPasswords passwords) {
   private void replace(String name, @Nullable ClusterKey key, SealedKeyRing ring)
       throws IOException {
     var stored = readFile(name).orElse(null);
-    if (stored != null && key != null && key.equals(stored.key()) && isUpToDate(stored)) {
+    if (stored != null && key != null && Objects.equals(key, stored.key()) && isUpToDate(stored)) {
       return;
     }
     // A key that the ring has never had may be the only one of another store.

@@ -46,7 +46,7 @@ public record WrappedClusterKey(int keyId, Derivation derivation, String ciphert
     }
   }
 
-  /// @param wrappingKey what `derivation` gives for the password
+  /// Encrypts a key with `wrappingKey`, which `derivation` gives for the password.
   public static WrappedClusterKey wrap(
       ClusterKey key, Derivation derivation, ClusterKey wrappingKey) {
     var secret = key.revealHex().getBytes(US_ASCII);

@@ -40,7 +40,6 @@ import io.vertx.core.Promise;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// Migrates the `access` schema and registers the [AccessContract] handlers.
@@ -266,14 +265,17 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
                 provenance
                     .isIndependent(caller)
                     .map(independent -> new Provenance(independent, env.node(), command)));
-    // After a failure they are still judged by the configuration, and the next start marks them.
-    Supplier<Future<?>> mark =
-        () ->
-            fencedAccess.isFenced()
-                ? Future.succeededFuture()
-                : provenance.markEarlierCredentials().otherwiseEmpty();
-    env.bus().subscribe(CatalogJournalContract.FENCE_CHANGED, _ -> mark.get());
-    return mark.get();
+    env.bus()
+        .subscribe(
+            CatalogJournalContract.FENCE_CHANGED, _ -> markEarlier(provenance, fencedAccess));
+    return markEarlier(provenance, fencedAccess);
+  }
+
+  /// After a failure they are still judged by the configuration, and the next start marks them.
+  private static Future<?> markEarlier(CredentialProvenance provenance, FencedAccess fencedAccess) {
+    return fencedAccess.isFenced()
+        ? Future.succeededFuture()
+        : provenance.markEarlierCredentials().otherwiseEmpty();
   }
 
   /// A start that changes nothing does not wait for the journal.

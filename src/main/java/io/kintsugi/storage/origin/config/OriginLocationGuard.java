@@ -179,7 +179,7 @@ public final class OriginLocationGuard {
     for (var file : limits.nodeFiles()) {
       // A volume of `kintsugi server` may hang, which must not hold up the shards of the others.
       boolean exposed =
-          file.getParent() != null && file.getParent().endsWith(MountCheck.SERVER_STORE)
+          Objects.requireNonNullElse(file.getParent(), file).endsWith(MountCheck.SERVER_STORE)
               ? holdsFiles && exposes(location, file, path -> lookUp(path, mounts))
               : exposes(location, file, path -> DiskLocation.resolve(path, mounts));
       if (exposed) {
