@@ -78,7 +78,7 @@ paths:
       summary: Initialize a blank origin; its previous shards count as missing
       tags: [origins]
       x-permission: admin
-      x-risks: [data-loss, unmounted-disk]
+      x-risks: [data-loss, unmounted-disk, expiring-origin, no-flush]
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/Origin"}}
 
@@ -496,6 +496,7 @@ components:
         session_token_env: {type: string}
         port: {type: integer, minimum: 1, maximum: 65535}
         encrypt: {type: boolean}
+        acls: {type: boolean}
         path_style: {type: boolean}
         priority: {type: integer, minimum: 0}
         domain: {type: string}
@@ -599,6 +600,7 @@ components:
         session_token_env: {type: string}
         port: {type: integer, minimum: 1, maximum: 65535}
         encrypt: {type: boolean}
+        acls: {type: boolean}
         path_style: {type: boolean}
         priority: {type: integer, minimum: 0}
         domain: {type: string}

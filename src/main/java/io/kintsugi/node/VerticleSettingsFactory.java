@@ -150,6 +150,7 @@ record VerticleSettingsFactory(
         journaled,
         config.checkTimeoutMillis(),
         config.unhealthyThresholds(),
+        config.acceptedRisks(),
         OriginConfig.Tuning.DEFAULT);
   }
 

@@ -218,6 +218,7 @@ final class GeneratedCluster {
         """
         JDK_JAVA_OPTIONS="%s"
         KINTSUGI_HEAP=768m
+        KINTSUGI_ACCEPT_RISK=unmounted-disk
         KINTSUGI_VERTICLES=/etc/kintsugi/verticles.json
         """
             .formatted(RunningNode.FAST_LAUNCHER_OPTIONS));

@@ -301,6 +301,8 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
   private static void isolateEnvironment(ProcessBuilder builder) {
     builder.environment().keySet().removeIf(name -> name.startsWith("KINTSUGI_"));
     builder.environment().put("KINTSUGI_PARENT", Long.toString(ProcessHandle.current().pid()));
+    // Tests put small disks beside plain directories on purpose.
+    builder.environment().put("KINTSUGI_ACCEPT_RISK", "unmounted-disk");
   }
 
   private Process launch(String... options) {

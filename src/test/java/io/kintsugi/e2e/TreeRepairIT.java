@@ -162,21 +162,12 @@ class TreeRepairIT {
     var mountPoint = Files.createDirectories(primary.resolve("media/usb"));
     var disk = temp.resolve("usb");
     write(disk.resolve("a.jpg"), new byte[1]);
-    var rclone =
-        ServerProcess.start(
-            temp.resolve("rclone.log"),
-            "/usr/bin/rclone",
-            "mount",
-            "--config=" + temp.resolve("none"),
-            disk.toString(),
-            mountPoint.toString());
-    try {
-      rclone.await("nothing is mounted at " + mountPoint, () -> MountTable.isMounted(mountPoint));
-      assertThat(listKeys(store, "")).contains("media/usb/a.jpg");
-    } finally {
-      ServerProcess.run("", "/usr/bin/fusermount", "-u", "-z", mountPoint.toString());
-      rclone.kill();
-    }
+    whileMounted(
+        disk, mountPoint, () -> assertThat(listKeys(store, "")).contains("media/usb/a.jpg"));
+    whileMounted(
+        Files.createDirectory(temp.resolve("other-usb")),
+        mountPoint,
+        () -> assertUnavailable(() -> listKeys(store, "media/usb/")));
     assertUnavailable(() -> listKeys(store, ""));
     assertUnavailable(() -> listKeys(store, "media/usb/"));
     assertUnavailable(() -> store.get(BUCKET, "media/usb/a.jpg"));
@@ -189,6 +180,24 @@ class TreeRepairIT {
 
     node.rest().post("/api/v1/origins/one/replace", "{}");
     assertThat(listKeys(store, "")).contains("films/a.mkv").doesNotContain("media/usb/a.jpg");
+  }
+
+  private void whileMounted(Path disk, Path mountPoint, Runnable check) throws Exception {
+    var rclone =
+        ServerProcess.start(
+            temp.resolve("rclone.log"),
+            "/usr/bin/rclone",
+            "mount",
+            "--config=" + temp.resolve("none"),
+            disk.toString(),
+            mountPoint.toString());
+    try {
+      rclone.await("nothing is mounted at " + mountPoint, () -> MountTable.isMounted(mountPoint));
+      check.run();
+    } finally {
+      ServerProcess.run("", "/usr/bin/fusermount", "-u", "-z", mountPoint.toString());
+      rclone.kill();
+    }
   }
 
   private static List<String> listKeys(NodeS3Client store, String prefix) {
@@ -324,6 +333,17 @@ class TreeRepairIT {
     for (var home : List.of(primary.resolve("home"), secondary.resolve("copies/home"))) {
       assertThat(Files.getAttribute(home, "unix:mode")).isEqualTo(040750);
       assertThat(Files.getAttribute(home.resolve("key"), "unix:mode")).isEqualTo(0100640);
+    }
+
+    store
+        .client()
+        .copyObject(copy ->
+            copy.sourceBucket(BUCKET)
+                .sourceKey("home/key")
+                .destinationBucket(BUCKET)
+                .destinationKey("renamed"));
+    for (var renamed : List.of(primary.resolve("renamed"), secondary.resolve("copies/renamed"))) {
+      assertThat(Files.getAttribute(renamed, "unix:mode")).isEqualTo(0100640);
     }
   }
 }

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 /// Recognizes a mount point without its disk, which looks like any empty directory.
 ///
 /// It is certain only if the machine declares the mount. Otherwise the directory may be meant to be
-/// where it is, and deserves only a warning.
+/// where it is, and an operator can accept that.
 public final class MountCheck {
   /// The directory in which `kintsugi server` keeps its state on each volume.
   public static final String SERVER_STORE = "kintsugi_store";
@@ -32,12 +32,34 @@ public final class MountCheck {
 
   private final List<Path> mountPoints;
 
-  MountCheck(List<Path> mountPoints) {
+  private final boolean inContainer;
+
+  MountCheck(List<Path> mountPoints, boolean inContainer) {
     this.mountPoints = mountPoints;
+    this.inContainer = inContainer;
   }
 
-  private static MountCheck load() throws IOException {
-    return new MountCheck(MountTable.entries().stream().map(MountTable.Entry::mountPoint).toList());
+  private static MountCheck of(List<MountTable.Entry> entries) {
+    var root = MountTable.findHolder(ROOT, entries);
+    return new MountCheck(
+        entries.stream().map(MountTable.Entry::mountPoint).toList(),
+        root != null && root.mount().type().contains("overlay"));
+  }
+
+  /// Ignores the directories that are mounted onto themselves, as systemd does with those that a
+  /// service may write to. They are not disks.
+  static MountCheck ofDisks(List<MountTable.Entry> entries) {
+    return of(entries.stream().filter(entry -> !isBoundToItself(entry, entries)).toList());
+  }
+
+  private static boolean isBoundToItself(MountTable.Entry entry, List<MountTable.Entry> entries) {
+    var parent = entry.mountPoint().getParent();
+    var holder = parent == null ? null : MountTable.findHolder(parent, entries);
+    if (holder == null || !holder.device().equals(entry.device())) {
+      return false;
+    }
+    var beneath = holder.mount().root() + "/" + holder.mountPoint().relativize(entry.mountPoint());
+    return beneath.replaceFirst("^//", "/").equals(entry.mount().root());
   }
 
   /// Returns the declared mount point that should hold the path but is not mounted, or null.
@@ -51,7 +73,7 @@ public final class MountCheck {
               .filter(point -> path.startsWith(point) || real.startsWith(point))
               .map(RealPaths::resolve)
               .toList();
-      return load().findMissingMount(real, declared);
+      return of(MountTable.entries()).findMissingMount(real, declared);
     } catch (IOException _) {
       return null;
     }
@@ -133,16 +155,20 @@ public final class MountCheck {
     probes.forEach(
         (id, probe) -> probe.await(RESOLVE_TIMEOUT).ifPresent(root -> roots.put(id, root)));
     try {
-      return load().findSuspects(roots, RealPaths.resolve(dataDir));
+      return ofDisks(MountTable.entries()).findSuspects(roots, RealPaths.resolve(dataDir));
     } catch (IOException _) {
       return Map.of();
     }
   }
 
   /// A directory is suspect if it is where disks are usually mounted, or if it shares the file
-  /// system of the operating system or data directory while another origin has its own.
+  /// system of the operating system or data directory while another origin has its own. In a
+  /// container, the data directory's file system is a volume like the others.
   Map<String, String> findSuspects(Map<String, Path> roots, Path dataDir) {
-    var system = List.of(ROOT, isOnOwnVolume(dataDir, roots.values()) ? ROOT : findHolder(dataDir));
+    var system =
+        List.of(
+            ROOT,
+            inContainer || isOnOwnVolume(dataDir, roots.values()) ? ROOT : findHolder(dataDir));
     boolean anyOnOwnDisk =
         roots.values().stream().anyMatch(root -> !system.contains(findHolder(root)));
     var warnings = new LinkedHashMap<String, String>();

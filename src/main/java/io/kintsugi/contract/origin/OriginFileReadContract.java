@@ -184,14 +184,21 @@ public final class OriginFileReadContract {
 
   public record GetPathAttributes(String path) {}
 
-  /// The attributes of a file and of its ancestors up to the root, as far as they exist.
+  /// The attributes of a file and of its ancestors, also above the root, as far as they exist.
   ///
   /// @param levels by distance from the file: 0 is the file itself and 1 its directory
-  public record PathAttributes(Map<Integer, UserFileAttributes> levels) {
+  /// @param original the levels of another key, if the file is a client's copy of that one
+  public record PathAttributes(
+      Map<Integer, UserFileAttributes> levels, Map<Integer, UserFileAttributes> original) {
     public static final PathAttributes NONE = new PathAttributes(Map.of());
 
     public PathAttributes {
       levels = Map.copyOf(levels);
+      original = Map.copyOf(original);
+    }
+
+    public PathAttributes(Map<Integer, UserFileAttributes> levels) {
+      this(levels, Map.of());
     }
   }
 

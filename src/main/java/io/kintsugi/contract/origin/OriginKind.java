@@ -16,8 +16,8 @@ import java.util.TreeSet;
 public enum OriginKind implements LabeledEnum {
   LOCAL("path", "", ""),
   NFS("path", "mount_point", ""),
-  SMB("host share user", "port path workgroup encrypt", "password"),
-  SFTP("host user path", "port known_hosts key_file", "password passphrase"),
+  SMB("host share user", "port path workgroup encrypt acls", "password"),
+  SFTP("host user path", "port known_hosts key_file acls", "password passphrase"),
   S3(
       "bucket",
       "region endpoint prefix path_style ca_file checksums payloads",

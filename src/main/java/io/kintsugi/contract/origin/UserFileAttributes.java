@@ -18,9 +18,19 @@ public record UserFileAttributes(
     int mode, @Nullable Integer uid, @Nullable Integer gid, Map<String, String> extended) {
   public static final int MODE_BITS = 07777;
   public static final String POSIX_ACL = "system.posix_acl_access";
+  public static final String NFS4_ACL = "system.nfs4_acl";
+
+  /// Stands for an ACL that may exist, but that the backend cannot show.
+  public static final String UNKNOWN_ACL = "system.unknown_acl";
+
   public static final String SMB_DESCRIPTOR = "system.smb_security_descriptor";
   public static final UserFileAttributes OWNER_ONLY = ofMode(0600);
 
+  /// A directory that may keep anyone out, and may let anyone in.
+  public static final UserFileAttributes UNKNOWN_DIRECTORY = ofMode(0777).withUnknownAcl();
+
+  private static final int ROOT_UID = 0;
+  private static final int OTHERS_READ = 04;
   private static final int SETUID = 04000;
   private static final int SETGID = 02000;
   private static final int OWNER_BITS = 0700;
@@ -39,15 +49,45 @@ public record UserFileAttributes(
     return name.startsWith("system.");
   }
 
+  /// Returns these attributes for a backend that may have hidden an ACL.
+  public UserFileAttributes withUnknownAcl() {
+    var all = new HashMap<>(extended);
+    all.put(UNKNOWN_ACL, "");
+    return new UserFileAttributes(mode, uid, gid, all);
+  }
+
+  /// Returns the ACL that decides in place of the mode's group and other bits, or null.
+  private @Nullable String accessAcl() {
+    var nfs4 = extended.get(NFS4_ACL);
+    return nfs4 == null || Nfs4Acl.isDescribedBy(nfs4, mode)
+        ? extended.getOrDefault(POSIX_ACL, extended.get(UNKNOWN_ACL))
+        : nfs4;
+  }
+
   /// Returns a mode that grants nobody more than these attributes do, on a file that has no ACL and
   /// possibly another owner or group.
   public int safeMode(boolean sameOwner, boolean sameGroup) {
-    int safe = extended.containsKey(POSIX_ACL) ? mode & ~SHARED_BITS : mode;
+    int safe = accessAcl() == null ? mode : mode & ~SHARED_BITS;
     if (!sameGroup) {
       int everyone = safe & (safe >> 3) & 07;
       safe = (safe & ~(SETGID | SHARED_BITS)) | (everyone << 3) | everyone;
     }
-    return sameOwner ? safe : safe & ~SETUID;
+    if (!sameOwner) {
+      // The former owner is now one of the group or of the others.
+      int owner = (safe & OWNER_BITS) >> 6;
+      safe &= ~(SETUID | SHARED_BITS) | (owner << 3) | owner;
+    }
+    return safe;
+  }
+
+  /// Returns whether every user may read the file, once they have reached it.
+  public boolean isReadableByAll() {
+    return (safeMode(true, false) & OTHERS_READ) != 0;
+  }
+
+  /// Removes all access but the owner's.
+  public UserFileAttributes forOwnerOnly() {
+    return with(mode & ~SHARED_BITS, name -> !isAcl(name));
   }
 
   /// Removes what would let new content run with privileges, as the kernel does on a write.
@@ -66,13 +106,14 @@ public record UserFileAttributes(
     return with(mode | OWNER_BITS, _ -> true);
   }
 
-  /// Returns the attributes of this file after it receives the content of `source`. It keeps its
-  /// ownership, and grants others only what both files granted.
+  /// Returns the attributes of this file after it receives the content of `source`. It grants only
+  /// what both files granted, so it keeps its owner only if that user could read the source.
   public UserFileAttributes updatedFrom(UserFileAttributes source) {
     boolean sameGroup = Objects.equals(gid, source.gid);
-    boolean sameAcl = Objects.equals(extended.get(POSIX_ACL), source.extended.get(POSIX_ACL));
+    boolean sameAcl =
+        !extended.containsKey(UNKNOWN_ACL) && Objects.equals(accessAcl(), source.accessAcl());
     int allowed = sameGroup && sameAcl ? source.mode : source.safeMode(true, sameGroup);
-    if (!sameAcl && extended.containsKey(POSIX_ACL)) {
+    if (!sameAcl && accessAcl() != null) {
       // The users that only this ACL names count as others on the source.
       allowed = source.safeMode(true, false);
     }
@@ -83,17 +124,27 @@ public record UserFileAttributes(
       shared &= safeMode(true, true) & allowed;
       merged.keySet().removeIf(UserFileAttributes::isAcl);
     }
-    return new UserFileAttributes(((mode | source.mode) & OWNER_BITS) | shared, uid, gid, merged);
+    if (!source.isReadableByAll()) {
+      // The mode does not show the accounts that a descriptor names.
+      merged.remove(SMB_DESCRIPTOR);
+    }
+    return new UserFileAttributes(
+        ((mode | source.mode) & OWNER_BITS) | shared,
+        source.isReadableByAll() ? uid : source.uid,
+        gid,
+        merged);
   }
 
-  /// Returns whether the mode lets the group and others enter this directory.
+  /// Returns whether every user may enter this directory.
   public boolean isSearchableByAll() {
-    return (mode & SHARED_SEARCH_BITS) == SHARED_SEARCH_BITS;
+    return (safeMode(true, true) & SHARED_SEARCH_BITS) == SHARED_SEARCH_BITS;
   }
 
-  /// Returns whether users other than the owner may enter this directory but not `other`.
-  public boolean grantsMoreSearchAccessThan(UserFileAttributes other) {
-    return (mode & ~updatedFrom(other).mode & SHARED_SEARCH_BITS) != 0;
+  /// Returns whether this directory is known to keep out every user that `other` keeps out.
+  public boolean protectsAsWellAs(UserFileAttributes other) {
+    return uid != null
+        && (uid == ROOT_UID || uid.equals(other.uid))
+        && (mode & ~updatedFrom(other).mode & SHARED_SEARCH_BITS) == 0;
   }
 
   private UserFileAttributes with(int newMode, Predicate<String> keep) {

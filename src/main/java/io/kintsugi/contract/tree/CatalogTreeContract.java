@@ -4,12 +4,12 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.BlockChecksums;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
-import io.kintsugi.contract.origin.OriginFileReadContract.MountPoints;
 import io.kintsugi.contract.tree.TreeContract.PutTree;
 import io.kintsugi.contract.tree.TreeContract.Tree;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Catalog RPCs for trees, the checksums of their files and the root identities of their origins.
@@ -40,17 +40,29 @@ public final class CatalogTreeContract {
   public static final RpcMethod<FileRoot, EmptyResponse> SAVE_FILE_ROOT =
       new RpcMethod<>("catalog.call.save-file-root.v1", FileRoot.class, EmptyResponse.class);
 
-  /// Adds to the mount points that are recorded for a file origin, and returns all of them.
-  public static final RpcMethod<RecordMountPoints, MountPoints> RECORD_MOUNT_POINTS =
+  /// Adds to the mount points that are recorded for a file origin, and returns all of them. A known
+  /// identity stays.
+  public static final RpcMethod<RecordMountPoints, RecordedMounts> RECORD_MOUNT_POINTS =
       new RpcMethod<>(
-          "catalog.call.record-mount-points.v1", RecordMountPoints.class, MountPoints.class);
+          "catalog.call.record-mount-points.v1", RecordMountPoints.class, RecordedMounts.class);
 
-  /// Mount points to record, relative to the origin's root.
+  /// Mount points to record.
   ///
+  /// @param identities as in [RecordedMounts]
   /// @param forgetOthers whether they replace the recorded ones
-  public record RecordMountPoints(String originId, List<String> paths, boolean forgetOthers) {
+  public record RecordMountPoints(
+      String originId, Map<String, String> identities, boolean forgetOthers) {
     public RecordMountPoints {
-      paths = List.copyOf(paths);
+      identities = Map.copyOf(identities);
+    }
+  }
+
+  /// The file systems below the root of a file origin.
+  ///
+  /// @param identities by mount point, relative to the root; empty where the identity is unknown
+  public record RecordedMounts(Map<String, String> identities) {
+    public RecordedMounts {
+      identities = Map.copyOf(identities);
     }
   }
 

@@ -59,6 +59,7 @@ public final class TreeWriteContract {
   /// @param info the metadata to store, or null. If its ETag is empty, the body's MD5 is used.
   /// @param caller whose turn the write takes when it has to wait for memory
   /// @param event the bucket event that the write causes; null for a plain PUT
+  /// @param original the file of a tree that the body is a copy of, whose restrictions it keeps
   public record PutEntry(
       String bucket,
       String key,
@@ -67,12 +68,28 @@ public final class TreeWriteContract {
       @Nullable ObjectInfo info,
       StreamOffer body,
       @Nullable String caller,
-      @Nullable BucketEventType event) {
+      @Nullable BucketEventType event,
+      @Nullable CopiedEntry original) {
+
+    public PutEntry(
+        String bucket,
+        String key,
+        long sizeBytes,
+        WritePrecondition condition,
+        @Nullable ObjectInfo info,
+        StreamOffer body,
+        @Nullable String caller,
+        @Nullable BucketEventType event) {
+      this(bucket, key, sizeBytes, condition, info, body, caller, event, null);
+    }
 
     public BucketEventType eventOrPut() {
       return event == null ? BucketEventType.PUT : event;
     }
   }
+
+  /// The source of a copy.
+  public record CopiedEntry(String bucket, String key) {}
 
   /// Request to replace the content type, headers and user metadata of a file.
   ///

@@ -10,7 +10,6 @@ import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -210,10 +209,11 @@ public interface StorageDriver extends AutoCloseable {
     return null;
   }
 
-  /// Returns the paths below the root at which this machine has mounted other file systems. It does
-  /// not touch them, so it cannot hang.
-  default Set<String> listMountPoints() throws DriverException {
-    return Set.of();
+  /// Returns the paths below the root at which this machine has mounted other file systems, each
+  /// with an opaque identity of what is mounted, which is empty if unknown. It touches no network
+  /// mount, so it cannot hang on one.
+  default Map<String, String> listMountPoints(Predicate<String> filter) throws DriverException {
+    return Map.of();
   }
 
   /// Durably creates the root and any missing parents.
@@ -295,8 +295,15 @@ public interface StorageDriver extends AutoCloseable {
     return null;
   }
 
+  /// Returns the attributes of the directories above the root that the backend shows, nearest
+  /// first.
+  default List<UserFileAttributes> readRootAncestors() throws DriverException {
+    return List.of();
+  }
+
   /// Sets as many of the attributes as the backend permits. If it refuses the owner, the group or
-  /// an ACL, the mode is narrowed to [UserFileAttributes#safeMode].
+  /// an ACL, the mode is narrowed to [UserFileAttributes#safeMode]. Fails with
+  /// [DriverError.AccessDenied] if a file cannot be closed to the users that they keep out.
   default void writeAttributes(String name, UserFileAttributes attributes) throws DriverException {}
 
   default RangeCopySupport rangeCopySupport() throws DriverException {
@@ -422,6 +429,18 @@ public interface StorageDriver extends AutoCloseable {
   /// target's parent like [#createNew]. Durable once both directories are flushed.
   void move(String from, String to) throws DriverException;
 
+  /// Like [#move], but fails with [DriverError.NotFound] if the target's parent is missing. The
+  /// target must not exist.
+  default void moveIntoExisting(String from, String to) throws DriverException {
+    throw DriverException.io(from, "this origin type cannot rename files");
+  }
+
+  /// Like [#remove], but a backend with conditional requests fails with [DriverError.AlreadyExists]
+  /// if the file has another [tag][Entry#tag] when the request arrives.
+  default void removeIfTagged(String name, String tag) throws DriverException {
+    remove(name);
+  }
+
   Space space() throws DriverException;
 
   /// Estimates whether a file could be created in the directory, without creating one.
@@ -516,6 +535,12 @@ public interface StorageDriver extends AutoCloseable {
     /// Sets the modification time, to the backend's precision. Call directly before [#publish]. Has
     /// no effect on backends that assign the time themselves, such as S3.
     default void setModifiedTime(Instant modified) throws DriverException {}
+
+    /// Makes [#publish] fail with [DriverError.AlreadyExists] unless the target has this
+    /// [tag][Entry#tag] when the request arrives. Has no effect without conditional requests.
+    ///
+    /// @param tag null if the target must not exist
+    default void expectTarget(@Nullable String tag) {}
 
     /// Flushes and atomically replaces the target, so readers see either all old or all new
     /// content. Call once, after the last write. The replacement is durable once the directory is

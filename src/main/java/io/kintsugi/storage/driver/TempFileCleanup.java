@@ -36,6 +36,24 @@ public record TempFileCleanup(
   /// @param complete true if every directory was visited
   public record SweepResult(int removed, int unreadable, boolean complete) {}
 
+  /// Removes a temporary file, or a temporary directory with its files. Idempotent.
+  public static void remove(StorageDriver driver, String path) throws DriverException {
+    try {
+      if (driver.stat(path).kind() != Kind.DIRECTORY) {
+        driver.remove(path);
+        return;
+      }
+      for (var name : driver.list(path)) {
+        driver.remove(path + "/" + name);
+      }
+      driver.removeDirectory(path);
+    } catch (DriverException e) {
+      if (!e.isNotFound()) {
+        throw e;
+      }
+    }
+  }
+
   /// Sweeps without a time limit and returns the number of items removed.
   public static int sweep(
       StorageDriver driver, Instant before, Set<String> excluded, Predicate<String> isOwned)
@@ -166,8 +184,8 @@ public record TempFileCleanup(
     private void sweepFile(String path) throws DriverException {
       try {
         var entry = driver.stat(path);
-        if (entry.kind() == Kind.FILE && entry.modified().isBefore(before)) {
-          driver.remove(path);
+        if (entry.kind() != Kind.OTHER && entry.modified().isBefore(before)) {
+          remove(driver, path);
           removed++;
         }
       } catch (DriverException e) {

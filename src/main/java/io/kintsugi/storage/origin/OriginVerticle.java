@@ -117,7 +117,7 @@ public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
             originConfig,
             driverFactory,
             keys,
-            (config, liveConfig, driver, listener) -> {
+            (config, liveConfig, driver, firstUseCheck, listener) -> {
               Consumer<OriginState> contextListener =
                   state -> context.runOnContext(_ -> listener.accept(state));
               AbstractOriginHost<?> host =
@@ -127,6 +127,7 @@ public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
                           liveConfig,
                           keys,
                           driver,
+                          firstUseCheck,
                           cachedStripes,
                           device ->
                               schedulers.computeIfAbsent(

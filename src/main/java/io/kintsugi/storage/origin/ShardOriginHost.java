@@ -40,6 +40,7 @@ import io.kintsugi.storage.origin.config.WatchConfig;
 import io.kintsugi.storage.origin.health.IoOperationType;
 import io.kintsugi.storage.origin.io.DeviceScheduler;
 import io.kintsugi.storage.origin.io.IoTask;
+import io.kintsugi.storage.origin.marker.FirstUseCheck;
 import io.kintsugi.storage.origin.pack.PackBatchReader;
 import io.kintsugi.storage.origin.pack.PackRecordCopier;
 import io.kintsugi.storage.origin.pack.PackRecordLister;
@@ -72,6 +73,7 @@ import org.jspecify.annotations.Nullable;
 /// addressed to its id.
 final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
   private final KeyRing keys;
+  private final FirstUseCheck firstUseCheck;
   private final CachedStripeReader cachedStripes;
   private final Function<String, DeviceScheduler> schedulers;
   private final Consumer<OriginState> listener;
@@ -85,12 +87,14 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
       OriginConfig.LiveConfig liveConfig,
       KeyRing keys,
       StorageDriver driver,
+      FirstUseCheck firstUseCheck,
       CachedStripeReader cachedStripes,
       Function<String, DeviceScheduler> schedulers,
       Consumer<OriginState> listener,
       Supplier<Future<Void>> confirmOwnership) {
     super(liveConfig, driver);
     this.keys = keys;
+    this.firstUseCheck = firstUseCheck;
     this.cachedStripes = cachedStripes;
     this.schedulers = schedulers;
     this.listener = listener;
@@ -106,6 +110,7 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
         liveConfig(),
         driver,
         keys,
+        firstUseCheck,
         schedulers,
         this::onStateChanged);
   }

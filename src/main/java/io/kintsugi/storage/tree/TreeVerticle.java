@@ -222,7 +222,8 @@ public final class TreeVerticle extends FeatureVerticle<TreeVerticle.Settings> {
         UploadReceiver.Staging.of(
             vertx, settings().spoolDirectory(), UploadReceiver.Staging.DEFAULT_SEGMENT_BYTES);
     var writer =
-        new TreeFileWriter(env, origins, locator, intents, keyQueue, metrics, limiter, staging);
+        new TreeFileWriter(
+            env, registry, origins, locator, intents, keyQueue, metrics, limiter, staging);
     var directories = new TreeDirectoryWriter(env, origins, locator, intents, keyQueue);
     var deleter =
         new TreeFileDeleter(env, origins, locator, intents, keyQueue, directories, metrics);

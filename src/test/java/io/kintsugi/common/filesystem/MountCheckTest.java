@@ -16,7 +16,8 @@ class MountCheckTest {
   private static final Path DATA = Path.of("/var/lib/kintsugi");
 
   private static MountCheck mounted(String... points) {
-    return new MountCheck(Stream.concat(Stream.of("/"), Stream.of(points)).map(Path::of).toList());
+    return new MountCheck(
+        Stream.concat(Stream.of("/"), Stream.of(points)).map(Path::of).toList(), false);
   }
 
   private static Set<String> suspects(MountCheck check, String... roots) {
@@ -41,6 +42,25 @@ class MountCheckTest {
   void acceptsDirectoriesThatAreMeantToBeOnTheSystemDisk() {
     assertThat(suspects(mounted(), "/srv/a", "/srv/b")).isEmpty();
     assertThat(suspects(mounted("/d/a"), "/d/a", DATA + "/origins/b")).isEmpty();
+  }
+
+  @Test
+  void containerMayKeepAnOriginOnTheVolumeOfItsDataDirectory() {
+    var container = new MountCheck(Stream.of("/", "/var", "/d/a").map(Path::of).toList(), true);
+    assertThat(suspects(container, "/d/a", "/var/b", "/d/c")).containsExactly("/d/c");
+  }
+
+  @Test
+  void writablePathOfASystemdServiceIsNotADisk() {
+    var table =
+        """
+        1 0 8:1 / / ro - ext4 /dev/sda1 rw
+        2 1 8:1 /mnt /mnt rw - ext4 /dev/sda1 rw
+        3 2 8:17 / /mnt/a rw - ext4 /dev/sdb1 rw
+        4 2 8:1 /mnt/b /mnt/b rw - ext4 /dev/sda1 rw
+        """;
+    var check = MountCheck.ofDisks(MountTable.parseEntries(table));
+    assertThat(suspects(check, "/mnt/a", "/mnt/b", "/mnt/c")).containsOnly("/mnt/b", "/mnt/c");
   }
 
   @Test

@@ -621,4 +621,23 @@ public abstract class DriverConformance extends AssemblingConformance {
     int read = file.read(target, position);
     return Arrays.copyOf(target.array(), read);
   }
+
+  @Test
+  void lateRemovalByRenameFindsNoDirectoryToRenameInto() throws Exception {
+    if (!canAppend()) {
+      return; // An object store has conditional requests instead.
+    }
+    driver.createRoot();
+    write("k", "kept");
+    var temporary = TempFileNames.newSibling("k");
+    assertFailsWith(
+        DriverError.NotFound.class, () -> driver.moveIntoExisting("k", temporary + "/k"));
+    assertThat(text("k")).isEqualTo("kept");
+
+    driver.createPrivateDirectory(temporary);
+    driver.moveIntoExisting("k", temporary + "/k");
+    assertThat(driver.list("", "", 10).entries()).isEmpty();
+    TempFileCleanup.remove(driver, temporary);
+    assertThat(driver.list("")).isEmpty();
+  }
 }

@@ -48,4 +48,9 @@ class MinioDriverIT extends S3ServerConformance {
       assertThat(checked.sizeOf("big")).isEqualTo(6 << 20);
     }
   }
+
+  @Override
+  boolean checksUploads() {
+    return true;
+  }
 }

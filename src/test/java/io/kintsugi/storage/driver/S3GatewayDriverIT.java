@@ -54,4 +54,14 @@ class S3GatewayDriverIT extends S3ServerConformance {
   long largeFileBytes() {
     return Boolean.getBoolean("kintsugi.long") ? 5L << 30 : super.largeFileBytes();
   }
+
+  @Override
+  boolean checksUploads() {
+    return true;
+  }
+
+  @Override
+  boolean checksRemovals() {
+    return true;
+  }
 }

@@ -9,11 +9,14 @@ import io.kintsugi.testing.S3SettingsBuilder;
 import io.vertx.core.Vertx;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// The driver conformance suite (B1) for an S3 server whose files can be reached only through S3.
 abstract class S3ServerConformance extends DriverConformance {
@@ -108,5 +111,56 @@ abstract class S3ServerConformance extends DriverConformance {
         chunk.put(pos + i, marker[i]);
       }
     }
+  }
+
+  /// Returns whether the server is known to check the condition of an upload.
+  boolean checksUploads() {
+    return false;
+  }
+
+  /// Returns whether the server is known to check the condition of a removal.
+  boolean checksRemovals() {
+    return false;
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {3, 2 << 20})
+  void lateUploadDoesNotReplaceANewerObject(int sizeBytes) throws Exception {
+    driver.createRoot();
+    write("k", "old");
+    var oldTag = driver.stat("k").tag();
+    driver.rewriteSmall("k", new byte[5]);
+
+    if (checksUploads()) {
+      assertFailsWith(DriverError.AlreadyExists.class, () -> replaceIfTagged(oldTag, sizeBytes));
+      assertFailsWith(DriverError.AlreadyExists.class, () -> replaceIfTagged(null, sizeBytes));
+    }
+    assertThat(driver.sizeOf("k")).isEqualTo(5);
+
+    replaceIfTagged(driver.stat("k").tag(), sizeBytes);
+    assertThat(driver.sizeOf("k")).isEqualTo(sizeBytes);
+  }
+
+  private void replaceIfTagged(@Nullable String tag, int sizeBytes) throws DriverException {
+    try (var file = driver.createReplacing("k", sizeBytes)) {
+      file.write(ByteBuffer.allocate(sizeBytes));
+      file.expectTarget(tag);
+      file.publish();
+    }
+  }
+
+  @Test
+  void lateRemovalDoesNotDeleteANewerObject() throws Exception {
+    driver.createRoot();
+    write("k", "old");
+    var oldTag = Objects.requireNonNull(driver.stat("k").tag());
+    driver.rewriteSmall("k", new byte[5]);
+
+    if (checksRemovals()) {
+      assertFailsWith(DriverError.AlreadyExists.class, () -> driver.removeIfTagged("k", oldTag));
+    }
+
+    driver.removeIfTagged("k", Objects.requireNonNull(driver.stat("k").tag()));
+    assertThat(driver.list("")).isEmpty();
   }
 }

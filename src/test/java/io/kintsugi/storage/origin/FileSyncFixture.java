@@ -5,9 +5,15 @@ import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
+import io.kintsugi.contract.origin.OriginFileReadContract.GetPathAttributes;
+import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.contract.origin.OriginFileSyncContract.ExpectedTarget;
 import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncResult;
+import io.kintsugi.contract.origin.OriginFileWriteContract;
+import io.kintsugi.contract.origin.OriginFileWriteContract.BeginFile;
+import io.kintsugi.contract.origin.OriginFileWriteContract.PublishFile;
+import io.kintsugi.contract.origin.OriginFileWriteContract.SealFile;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
@@ -16,7 +22,9 @@ import io.kintsugi.storage.driver.CountingTcpProxy;
 import io.kintsugi.storage.driver.ExternalS3Server;
 import io.kintsugi.storage.driver.SambaServer;
 import io.kintsugi.storage.driver.SshServer;
+import io.vertx.core.Future;
 import io.vertx.core.Vertx;
+import io.vertx.core.buffer.Buffer;
 import io.vertx.core.json.JsonArray;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -36,6 +44,7 @@ import java.util.Random;
 /// servers behind byte-counting proxies.
 final class FileSyncFixture implements AutoCloseable {
   static final List<String> KINDS = List.of("local", "sftp", "smb", "s3");
+  static final String SFTP_WITHOUT_ACLS = "sftp-plain";
   static final String NAME = "films/one";
   private static final int PIECE_BYTES = 1 << 20;
 
@@ -74,13 +83,16 @@ final class FileSyncFixture implements AutoCloseable {
 
   private void create(String kind, Map<String, String> settings, Map<String, String> credentials)
       throws Exception {
+    create(kind, LabeledEnum.parse(OriginKind.class, kind), settings, credentials);
+  }
+
+  private void create(
+      String id, OriginKind kind, Map<String, String> settings, Map<String, String> credentials)
+      throws Exception {
     origins.request(
         OriginRegistryContract.CREATE_ORIGIN,
         new CreateOrigin(
-            OriginDefinition.of(kind, LabeledEnum.parse(OriginKind.class, kind), settings)
-                .toBuilder()
-                .role(OriginRole.FILES)
-                .build(),
+            OriginDefinition.of(id, kind, settings).toBuilder().role(OriginRole.FILES).build(),
             new OriginCredentials(credentials),
             null));
   }
@@ -96,22 +108,20 @@ final class FileSyncFixture implements AutoCloseable {
         hosts,
         Files.readString(server.file("known_hosts"))
             .replace("]:" + server.port(), "]:" + proxy.port()));
-    create(
-        "sftp",
-        Map.of(
-            "host",
-            "127.0.0.1",
-            "port",
-            String.valueOf(proxy.port()),
-            "user",
-            SshServer.USER,
-            "path",
-            root.toString(),
-            "key_file",
-            server.file("user").toString(),
-            "known_hosts",
-            hosts.toString()),
-        Map.of());
+    var settings = new HashMap<String, String>();
+    settings.put("host", "127.0.0.1");
+    settings.put("port", String.valueOf(proxy.port()));
+    settings.put("user", SshServer.USER);
+    settings.put("path", root.toString());
+    settings.put("key_file", server.file("user").toString());
+    settings.put("known_hosts", hosts.toString());
+    create("sftp", settings, Map.of());
+
+    var plainRoot = Files.createDirectory(server.data().resolve("plain"));
+    roots.put(SFTP_WITHOUT_ACLS, plainRoot);
+    settings.put("path", plainRoot.toString());
+    settings.put("acls", "false");
+    create(SFTP_WITHOUT_ACLS, OriginKind.SFTP, settings, Map.of());
   }
 
   private void startSmb() throws Exception {
@@ -169,6 +179,34 @@ final class FileSyncFixture implements AutoCloseable {
   /// Copies a file to an origin that lacks it.
   void copy(String from, String to, String path) throws Exception {
     sync(from, to, path, new ExpectedTarget(null, "", false, false));
+  }
+
+  /// Mirrors the source's file over the one on another origin.
+  void update(String id, String path) throws Exception {
+    var found = origins.request(OriginFileReadContract.FIND_FILE.at(id), new FindFile(path));
+    sync("source", id, path, new ExpectedTarget(found.fingerprint(), "", false, false));
+  }
+
+  PathAttributes readAttributes(String id, String path) throws Exception {
+    return origins.request(
+        OriginFileReadContract.GET_PATH_ATTRIBUTES.at(id), new GetPathAttributes(path));
+  }
+
+  /// Writes a file as a client's PUT does.
+  void upload(String id, String path, PathAttributes counterpart) throws Exception {
+    var staged =
+        origins.request(
+            OriginFileWriteContract.BEGIN_FILE.at(id),
+            new BeginFile(path, 3, null, "", counterpart));
+    origins.onContext(() -> {
+      var sink = origins.env().streams().connect(staged.ticket());
+      sink.write(Buffer.buffer("new"));
+      sink.end();
+      return Future.succeededFuture(true);
+    });
+    origins.request(OriginFileWriteContract.SEAL_FILE.at(id), new SealFile(staged.stagingId()));
+    origins.request(
+        OriginFileWriteContract.PUBLISH_FILE.at(id), new PublishFile(staged.stagingId(), null, 1));
   }
 
   void repair(String kind, String path) throws Exception {

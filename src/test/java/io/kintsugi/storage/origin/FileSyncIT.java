@@ -2,6 +2,7 @@ package io.kintsugi.storage.origin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncOutcome;
 import io.kintsugi.contract.origin.UserFileAttributes;
@@ -15,6 +16,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Base64;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -43,6 +45,8 @@ class FileSyncIT {
   @BeforeAll
   static void start() throws Exception {
     vertx = Vertx.vertx();
+    // Otherwise every file would be private through this ancestor.
+    Files.setAttribute(directory, "unix:mode", 0755);
     fixture = new FileSyncFixture(vertx, directory);
   }
 
@@ -139,7 +143,7 @@ class FileSyncIT {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"local", "sftp", "smb"})
+  @ValueSource(strings = {"local", FileSyncFixture.SFTP_WITHOUT_ACLS, "smb"})
   void copyAndRepairKeepPrivateFilesPrivate(String kind) throws Exception {
     var name = kind + "/key";
     var home = Files.createDirectory(fixture.root("source").resolve(kind));
@@ -196,6 +200,112 @@ class FileSyncIT {
     }
 
     assertThat(permissions(fixture.root("local").resolve("letter"))).isEqualTo("rw-------");
+  }
+
+  @Test
+  void copyFromBelowAPrivateAncestorOfTheRootStaysPrivate() throws Exception {
+    var root = fixture.root("source");
+    Files.setAttribute(Files.createDirectory(root.resolve("notes")), "unix:mode", 0777);
+    Files.setAttribute(Files.writeString(root.resolve("notes/a"), "secret"), "unix:mode", 0644);
+    Files.setAttribute(root.resolve(".."), "unix:mode", 0700);
+    try {
+      fixture.copy("source", "sftp", "notes/a");
+    } finally {
+      Files.setAttribute(root.resolve(".."), "unix:mode", 0755);
+    }
+    assertThat(permissions(fixture.root("sftp").resolve("notes"))).isEqualTo("rwx------");
+  }
+
+  /// Returns `user::rwx` and the given rights of user 1234, the group, the mask and others.
+  private static String acl(int named, int group, int mask, int others) {
+    var acl = ByteBuffer.allocate(44).order(ByteOrder.LITTLE_ENDIAN).putInt(2);
+    int[][] entries = {
+      {1, 7, -1}, {2, named, 1234}, {4, group, -1}, {16, mask, -1}, {32, others, -1}
+    };
+    for (var entry : entries) {
+      acl.putShort((short) entry[0]).putShort((short) entry[1]).putInt(entry[2]);
+    }
+    return Base64.getEncoder().encodeToString(acl.array());
+  }
+
+  private static void setAcl(Path path, String name, String acl) throws Exception {
+    try (var driver = new LocalDriver(directory)) {
+      var relative = directory.relativize(path).toString();
+      var old = driver.readAttributes(relative);
+      driver.writeAttributes(
+          relative, new UserFileAttributes(old.mode(), old.uid(), old.gid(), Map.of(name, acl)));
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"6, 0, 6, 0", "0, 4, 4, 4"})
+  void aclThatSftpHidesDoesNotBecomeRights(int named, int group, int mask, int others)
+      throws Exception {
+    var name = "hidden-acl-" + named;
+    var file = Files.writeString(fixture.root("sftp").resolve(name), "secret");
+    setAcl(file, UserFileAttributes.POSIX_ACL, acl(named, group, mask, others));
+
+    fixture.copy("sftp", "local", name);
+    fixture.upload("sftp", name, PathAttributes.NONE);
+
+    assertThat(permissions(fixture.root("local").resolve(name))).endsWith("------");
+    assertThat(permissions(file)).endsWith("------");
+  }
+
+  @Test
+  void copyToSftpDoesNotActivateAnInheritedAcl() throws Exception {
+    var target = Files.createDirectory(fixture.root("sftp").resolve("team"));
+    setAcl(target, "system.posix_acl_default", acl(7, 5, 7, 0));
+    var source = Files.createDirectory(fixture.root("source").resolve("team")).resolve("pay");
+    Files.setAttribute(Files.writeString(source, "secret"), "unix:mode", 0660);
+
+    fixture.copy("source", "sftp", "team/pay");
+
+    assertThat(Files.getAttribute(target.resolve("pay"), "unix:mode")).isEqualTo(0100600);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"source", "smb"})
+  void copyFromADirectoryWhoseAclExcludesAUserStaysPrivate(String from) throws Exception {
+    var name = "excluding-" + from;
+    var folder = Files.createDirectory(fixture.root(from).resolve(name));
+    Files.setAttribute(Files.writeString(folder.resolve("a"), "secret"), "unix:mode", 0644);
+    setAcl(folder, UserFileAttributes.POSIX_ACL, acl(0, 5, 5, 5));
+    var target = Files.createDirectory(fixture.root("local").resolve(name));
+
+    fixture.copy(from, "local", name + "/a");
+
+    assertThat(permissions(target.resolve("a"))).isEqualTo("rw-------");
+  }
+
+  @Test
+  void smbReplicaFollowsItsOriginalAndNotTheShare() throws Exception {
+    var source = Files.writeString(fixture.root("source").resolve("memo"), "public");
+    Files.setAttribute(source, "unix:mode", 0644);
+    var replica = fixture.root("smb").resolve("memo");
+    fixture.copy("source", "smb", "memo");
+    assertThat(permissions(replica).substring(3)).isEqualTo("r--r--");
+
+    Files.delete(replica);
+    Files.setAttribute(Files.writeString(replica, "old"), "unix:mode", 0660);
+    Files.setAttribute(Files.writeString(source, "now secret"), "unix:mode", 0600);
+    fixture.update("smb", "memo");
+    assertThat(permissions(replica)).endsWith("------");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"local", "sftp"})
+  void overwrittenLinkAndCopiedKeyStayPrivate(String kind) throws Exception {
+    var root = fixture.root(kind);
+    Files.setAttribute(Files.writeString(root.resolve("original"), "secret"), "unix:mode", 0600);
+    Files.createSymbolicLink(root.resolve("link"), Path.of("original"));
+    var original = fixture.readAttributes(kind, "original").levels();
+
+    fixture.upload(kind, "link", PathAttributes.NONE);
+    fixture.upload(kind, "renamed", new PathAttributes(Map.of(), original));
+
+    assertThat(permissions(root.resolve("link"))).isEqualTo("rw-------");
+    assertThat(permissions(root.resolve("renamed"))).isEqualTo("rw-------");
   }
 
   @Test

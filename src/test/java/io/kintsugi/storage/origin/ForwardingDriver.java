@@ -96,6 +96,11 @@ public abstract class ForwardingDriver implements StorageDriver {
   }
 
   @Override
+  public List<UserFileAttributes> readRootAncestors() throws DriverException {
+    return delegate.readRootAncestors();
+  }
+
+  @Override
   public void writeAttributes(String name, UserFileAttributes attributes) throws DriverException {
     delegate.writeAttributes(name, attributes);
   }

@@ -42,7 +42,6 @@ import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
-import io.kintsugi.contract.origin.OriginFileReadContract.MountPoints;
 import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRegistryContract;
@@ -53,6 +52,7 @@ import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.contract.tree.CatalogTreeContract;
 import io.kintsugi.contract.tree.CatalogTreeContract.FileRoot;
+import io.kintsugi.contract.tree.CatalogTreeContract.RecordedMounts;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
@@ -81,11 +81,10 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
@@ -122,7 +121,7 @@ public final class OriginFixture {
   final List<String> saves = new CopyOnWriteArrayList<>();
   final List<OriginState> changes = new CopyOnWriteArrayList<>();
   final Map<String, String> roots = new ConcurrentHashMap<>();
-  private final Map<String, Set<String>> mountPoints = new ConcurrentHashMap<>();
+  private final Map<String, Map<String, String>> mountPoints = new ConcurrentHashMap<>();
   final List<Damage> damages = new CopyOnWriteArrayList<>();
   final OriginFakeSessions sessions = new OriginFakeSessions();
   final OriginFakeRegistry registry = new OriginFakeRegistry(rows);
@@ -187,12 +186,15 @@ public final class OriginFixture {
       bus.handle(
           CatalogTreeContract.RECORD_MOUNT_POINTS,
           request -> {
-            var paths = mountPoints.computeIfAbsent(request.originId(), _ -> new HashSet<>());
+            var mounts = mountPoints.computeIfAbsent(request.originId(), _ -> new HashMap<>());
             if (request.forgetOthers()) {
-              paths.clear();
+              mounts.clear();
             }
-            paths.addAll(request.paths());
-            return Future.succeededFuture(new MountPoints(List.copyOf(paths)));
+            request
+                .identities()
+                .forEach(
+                    (path, id) -> mounts.merge(path, id, (old, _) -> old.isEmpty() ? id : old));
+            return Future.succeededFuture(new RecordedMounts(mounts));
           });
       bus.handle(
           CatalogLeaseContract.CHECK_LEASE_EPOCH,
@@ -262,6 +264,7 @@ public final class OriginFixture {
         false,
         30_000L,
         Map.of(),
+        AcceptedRisks.NONE,
         OriginConfig.Tuning.DEFAULT);
   }
 

@@ -187,8 +187,8 @@ class OriginReloadTest {
       }
       return new LocalDriver(path);
     });
-    file().origin("disk-1", "enabled", false).origin("disk-2").reload();
-    file().origin("disk-1").origin("disk-2").reload();
+    file().origin("disk-1", "enabled", false).origin("b").origin("c").origin("d").reload();
+    file().origin("disk-1").origin("b").origin("c").origin("d").reload();
     assertThat(fixture.state("disk-1").flags()).contains(OriginState.MISCONFIGURED);
     broken.set(false);
     fixture.reload();
@@ -208,6 +208,16 @@ class OriginReloadTest {
             JsonCodec.encodeToString(
                 new PoolConfig(PlacementStrategy.ROUND_ROBIN, 1, 30_000, true, 20))));
     assertThatThrownBy(fixture::reload).hasMessageContaining("requires 20 healthy origins");
+    assertThat(fixture.state("disk-2").writable()).isTrue();
+  }
+
+  @Test
+  void addedOriginCountsOnlyForTheWritesThatItCanTake() throws Exception {
+    file().origin("disk-1").start();
+    file().origin("disk-1", "writeEnabled", false).origin("disk-2", "writeEnabled", false);
+    assertThatThrownBy(fixture::reload).extracting(Risk::refusedBy).isEqualTo(Risk.WRITES_STOP);
+
+    file().origin("disk-2").reload();
     assertThat(fixture.state("disk-2").writable()).isTrue();
   }
 

@@ -82,6 +82,7 @@ final class FakeTreeWrites {
   private final RuntimeEnvironment env;
   private final FakeFileOrigins files;
   private long ticks = 100;
+  private volatile @Nullable BeginFile lastBegun;
 
   FakeTreeWrites(RuntimeEnvironment env, FakeFileOrigins files) {
     this.env = env;
@@ -268,6 +269,10 @@ final class FakeTreeWrites {
                 .map(_ -> remove(id, request)));
   }
 
+  BeginFile lastBegun() {
+    return Objects.requireNonNull(lastBegun);
+  }
+
   private Future<Void> checkFault(String id, @Nullable KintsugiException fault) {
     var outage = files.origin(id).failure;
     return fault != null
@@ -279,6 +284,7 @@ final class FakeTreeWrites {
     return checkFault(id, fault.begin)
         .map(_ -> {
           var name = id + "-" + ticks++;
+          lastBegun = request;
           var staged =
               new PendingFile(
                   request.path(), Buffer.buffer(), Promise.promise(), request.modified());

@@ -287,6 +287,23 @@ class TreeMaintenanceTest extends TreeMaintenanceFixture {
   }
 
   @Test
+  void sourceThatTurnsUpEmptyCostsNoOtherSourceItsFile() {
+    var a = addOrigin("a");
+    a.put("d/k", "text");
+    addOrigin("b").put("d/k", "text");
+    createTree(HEAL, new Source("a", "", 10), new Source("b", "", 20));
+    verify();
+
+    a.files.clear();
+    verify();
+    assertThat(text("b", "d/k")).isEqualTo("text");
+
+    createTree(EQUAL, new Source("a", "", 10), new Source("b", "", 20));
+    awaitCondition(() -> text("a", "d/k").equals("text"));
+    assertThat(text("b", "d/k")).isEqualTo("text");
+  }
+
+  @Test
   void mirrorThatSkipsAnUnusableNameIsNotComplete() {
     var a = addOrigin("a");
     addOrigin("b");

@@ -11,6 +11,7 @@ import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginRefusal;
+import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.IntentKind;
 import io.kintsugi.contract.tree.TreeContract;
 import io.kintsugi.contract.tree.TreeContract.ConflictPolicy;
@@ -41,6 +42,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.BlockingQueue;
@@ -696,5 +698,17 @@ class TreeWriteTest {
     assertThat(files.origin("a").files).hasSize(2);
     thaw("a");
     await().until(() -> files.origin("a").files.isEmpty() && writes.intents.isEmpty());
+  }
+
+  @Test
+  void keyThatAnAbsentSourceMayHoldPrivatelyIsWrittenPrivately() {
+    put("d/first", "text");
+    assertThat(writes.lastBegun().counterpart().levels()).isEmpty();
+
+    files.origin("a").failure = outage;
+    put("d/second", "text");
+
+    assertThat(writes.lastBegun().counterpart().levels())
+        .isEqualTo(Map.of(0, UserFileAttributes.OWNER_ONLY, 1, UserFileAttributes.OWNER_ONLY));
   }
 }

@@ -12,6 +12,7 @@ import io.kintsugi.contract.model.object.StoredHeaders;
 import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.tree.TreeContract.Entry;
 import io.kintsugi.contract.tree.TreeWriteContract;
+import io.kintsugi.contract.tree.TreeWriteContract.CopiedEntry;
 import io.kintsugi.contract.tree.TreeWriteContract.UpdateEntry;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -142,7 +143,10 @@ public final class TreeCopyHandlers {
               copy.bucket(),
               copy.key(),
               targetInfo(context.head(), opened.info(), info),
-              condition)
+              condition,
+              treeBuckets.contains(copy.source().bucket())
+                  ? new CopiedEntry(copy.source().bucket(), copy.source().key())
+                  : null)
           .map(stored -> toResult(stored.entry()));
     }
     var targetInfo = info == null ? opened.info() : info;

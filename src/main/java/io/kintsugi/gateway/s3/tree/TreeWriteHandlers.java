@@ -4,6 +4,7 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.tree.TreeWriteContract;
+import io.kintsugi.contract.tree.TreeWriteContract.CopiedEntry;
 import io.kintsugi.contract.tree.TreeWriteContract.DeleteEntries;
 import io.kintsugi.contract.tree.TreeWriteContract.DeleteEntry;
 import io.kintsugi.contract.tree.TreeWriteContract.DeletedEntries;
@@ -60,7 +61,8 @@ public final class TreeWriteHandlers {
                         put.bucket(),
                         put.key(),
                         info,
-                        ReadPreconditions.parseWriteCondition(head))
+                        ReadPreconditions.parseWriteCondition(head),
+                        null)
                     .map(stored -> stored.entry().etag()))
         .mapEmpty();
   }
@@ -71,7 +73,8 @@ public final class TreeWriteHandlers {
       String bucket,
       String key,
       ObjectInfo info,
-      WritePrecondition condition) {
+      WritePrecondition condition,
+      @Nullable CopiedEntry original) {
     return env.bus()
         .requestWithBody(
             sink,
@@ -84,7 +87,8 @@ public final class TreeWriteHandlers {
                 info,
                 sink.offer(),
                 context.caller(),
-                context.creationEvent()));
+                context.creationEvent(),
+                original));
   }
 
   Future<Void> delete(S3RequestContext context, S3Operation.DeleteObject delete) {

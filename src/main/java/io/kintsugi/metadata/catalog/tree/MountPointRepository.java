@@ -1,21 +1,30 @@
 package io.kintsugi.metadata.catalog.tree;
 
-import io.kintsugi.contract.origin.OriginFileReadContract.MountPoints;
 import io.kintsugi.contract.tree.CatalogTreeContract.RecordMountPoints;
+import io.kintsugi.contract.tree.CatalogTreeContract.RecordedMounts;
 import io.kintsugi.metadata.catalog.db.Database;
-import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.vertx.core.Future;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 
 /// Stores the mount points that were seen below the roots of file origins, in a journaled table.
 final class MountPointRepository {
   private static final String RECORD =
       """
-      WITH added AS (
-        INSERT INTO file_mount SELECT $1::text, unnest($2::text[]) ON CONFLICT DO NOTHING
+      WITH saved AS (
+        INSERT INTO file_mount AS m (origin_id, path, identity)
+        SELECT $1::text, * FROM unnest($2::text[], $4::text[])
+        ON CONFLICT (origin_id, path) DO UPDATE
+          SET identity = CASE WHEN $3 OR m.identity = '' THEN excluded.identity ELSE m.identity END
+        RETURNING path, identity
       ), forgotten AS (
         DELETE FROM file_mount WHERE origin_id = $1 AND $3 AND path <> ALL($2::text[])
       )
-      SELECT path FROM file_mount WHERE origin_id = $1 AND NOT $3 UNION SELECT unnest($2::text[])
+      SELECT path, identity FROM saved
+      UNION ALL
+      SELECT path, identity FROM file_mount
+       WHERE origin_id = $1 AND NOT $3 AND path <> ALL($2::text[])
       """;
 
   private final Database db;
@@ -24,12 +33,18 @@ final class MountPointRepository {
     this.db = db;
   }
 
-  Future<MountPoints> record(RecordMountPoints request) {
+  Future<RecordedMounts> record(RecordMountPoints request) {
+    var mounts = List.copyOf(request.identities().entrySet());
     return db.query(
             RECORD,
             request.originId(),
-            request.paths().toArray(String[]::new),
-            request.forgetOthers())
-        .map(rows -> new MountPoints(SqlRows.strings(rows)));
+            mounts.stream().map(Map.Entry::getKey).toArray(String[]::new),
+            request.forgetOthers(),
+            mounts.stream().map(Map.Entry::getValue).toArray(String[]::new))
+        .map(rows -> {
+          var identities = new HashMap<String, String>();
+          rows.forEach(row -> identities.put(row.getString(0), row.getString(1)));
+          return new RecordedMounts(identities);
+        });
   }
 }

@@ -38,6 +38,7 @@ import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -59,9 +60,20 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   private static final int PRIVATE_FILE_MODE = 0600;
   private static final int PRIVATE_DIRECTORY_MODE = 0700;
 
-  /// These file systems have no change time of their own, so a write can leave no trace.
+  /// On these file systems a write can leave no trace. Most have no change time of their own, and
+  /// those in memory do not update it for a write through a memory mapping.
   private static final Set<String> WITHOUT_CHANGE_TIME =
-      Set.of("vfat", "msdos", "exfat", "fuseblk", "cifs", "smb3", "fuse.sshfs", "fuse.rclone");
+      Set.of(
+          "vfat",
+          "msdos",
+          "exfat",
+          "fuseblk",
+          "cifs",
+          "smb3",
+          "fuse.sshfs",
+          "fuse.rclone",
+          "tmpfs",
+          "ramfs");
 
   /// An operation on a handle that stays open while it runs.
   interface HandleFunction<T extends @Nullable Object> {
@@ -159,9 +171,20 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   }
 
   @Override
-  public Set<String> listMountPoints() throws DriverException {
+  public Map<String, String> listMountPoints(Predicate<String> filter) throws DriverException {
     var top = Objects.requireNonNullElse(realRoot, root);
-    return callIo("", () -> MountTable.findBelow(top, MountTable.entries()));
+    return callIo(
+        "",
+        () -> {
+          var table = MountTable.entries();
+          var identities = new HashMap<String, String>();
+          for (var path : MountTable.findBelow(top, table)) {
+            if (filter.test(path)) {
+              identities.put(path, MountIdentity.of(top.resolve(path), table, statVfs));
+            }
+          }
+          return identities;
+        });
   }
 
   @Override
@@ -344,6 +367,22 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   @Override
   public UserFileAttributes readAttributes(String name) throws DriverException {
     return callOnFile(name, LocalFileAttributes::read);
+  }
+
+  @Override
+  public List<UserFileAttributes> readRootAncestors() throws DriverException {
+    return call(
+        "",
+        handle -> {
+          var ancestors = new ArrayList<UserFileAttributes>();
+          var path = Files.readSymbolicLink(handle.path()).getParent();
+          for (; path != null; path = path.getParent()) {
+            try (var ancestor = PathHandle.openRoot(path)) {
+              ancestors.add(LocalFileAttributes.read(ancestor));
+            }
+          }
+          return ancestors;
+        });
   }
 
   /// Leaves a file with several names unchanged, because one of them may be outside the root.
@@ -578,6 +617,19 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
                       ? openOrCreateParent(root, to)
                       : root.openParent(to)) {
             // ATOMIC_MOVE fails instead of copying if the target is on another file system.
+            Files.move(source.entry(from), target.entry(to), ATOMIC_MOVE);
+          }
+        });
+  }
+
+  @Override
+  public void moveIntoExisting(String from, String to) throws DriverException {
+    PathValidator.validate(to);
+    run(
+        from,
+        root -> {
+          try (var source = root.openParent(from);
+              var target = root.openParent(to)) {
             Files.move(source.entry(from), target.entry(to), ATOMIC_MOVE);
           }
         });

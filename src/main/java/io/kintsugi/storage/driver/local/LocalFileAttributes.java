@@ -36,7 +36,10 @@ final class LocalFileAttributes {
     ExtendedAttributes.remove(path, UserFileAttributes.POSIX_ACL);
     trySet(path, "unix:mode", attributes.safeMode(sameOwner, sameGroup));
     if (sameGroup) {
-      setExtended(path, attributes, UserFileAttributes::isAcl);
+      setExtended(
+          path,
+          attributes,
+          name -> UserFileAttributes.isAcl(name) && !name.equals(UserFileAttributes.UNKNOWN_ACL));
     }
   }
 

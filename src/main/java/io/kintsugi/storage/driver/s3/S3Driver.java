@@ -348,6 +348,17 @@ public final class S3Driver implements StorageDriver {
   }
 
   @Override
+  public void removeIfTagged(String name, String tag) throws DriverException {
+    var request = S3ClientRequest.of(HttpMethod.DELETE, bucket.key(name));
+    var response =
+        new S3Precondition(tag).send(bucket, name, request, delete -> bucket.send(name, delete));
+    if (!response.isNotFound()) {
+      bucket.requireSuccess(name, response);
+    }
+    usage.recordRemoval();
+  }
+
+  @Override
   public void move(String from, String to) throws DriverException {
     bucket.key(to);
     var source = bucket.requireSuccess(from, bucket.head(from));

@@ -31,6 +31,7 @@ final class S3MultipartUpload {
   private final int partBytes;
   private final List<String> partEtags = new ArrayList<>();
   private Map<String, String> metadata = Map.of();
+  private @Nullable S3Precondition precondition;
   private @Nullable String uploadId;
 
   S3MultipartUpload(S3BucketOperations bucket, String name, String base, long sizeBytes)
@@ -50,6 +51,10 @@ final class S3MultipartUpload {
 
   void setMetadata(Map<String, String> headers) {
     metadata = headers;
+  }
+
+  void setPrecondition(S3Precondition condition) {
+    precondition = condition;
   }
 
   /// Returns the size of an uploaded part.
@@ -107,7 +112,11 @@ final class S3MultipartUpload {
     }
     var request =
         S3ClientRequest.completeUpload(key, String.valueOf(uploadId), partEtags, List.of());
-    var response = bucket.sendLongRunning(name, request, sizeBytes);
+    S3Precondition.Sender sender = post -> bucket.sendLongRunning(name, post, sizeBytes);
+    var response =
+        precondition == null
+            ? sender.send(request)
+            : precondition.send(bucket, name, request, sender);
     if (S3ResponseParser.parseError(response.body()).code().equals("InvalidPart")) {
       // The server may require parts of equal size, which copied ranges do not have.
       bucket.disableRangeCopy();

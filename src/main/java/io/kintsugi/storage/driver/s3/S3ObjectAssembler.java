@@ -43,6 +43,11 @@ final class S3ObjectAssembler implements StorageDriver.AssembleHandle {
   }
 
   @Override
+  public void expectTarget(@Nullable String tag) {
+    upload.setPrecondition(new S3Precondition(tag));
+  }
+
+  @Override
   public void write(ByteBuffer bytes) throws DriverException {
     requireOpen();
     while (bytes.hasRemaining()) {

@@ -43,6 +43,7 @@ final class S3ObjectWriter implements StorageDriver.AssembleHandle {
   private final List<String> partChecksums = new ArrayList<>();
   private final MessageDigest md5 = Digests.newDigest("MD5");
   private Map<String, String> metadata = Map.of();
+  private @Nullable S3Precondition precondition;
   private @Nullable String uploadId;
   private @Nullable S3RequestBody upload;
   private long partRemainingBytes;
@@ -101,6 +102,18 @@ final class S3ObjectWriter implements StorageDriver.AssembleHandle {
   @Override
   public void setAttributes(UserFileAttributes attributes) {
     metadata = attributes.extended();
+  }
+
+  @Override
+  public void expectTarget(@Nullable String tag) {
+    precondition = new S3Precondition(tag);
+  }
+
+  private S3ClientResponse sendCommit(S3ClientRequest request, S3Precondition.Sender sender)
+      throws DriverException {
+    return precondition == null
+        ? sender.send(request)
+        : precondition.send(bucket, name, request, sender);
   }
 
   @Override
@@ -183,7 +196,10 @@ final class S3ObjectWriter implements StorageDriver.AssembleHandle {
           Base64.getEncoder().encodeToString(S3ClientRequest.digest("SHA-256", bytes)));
       request = request.withHeader(SHA256_HEADER, partChecksums.getLast());
     }
-    return verifyStored(bucket.send(name, request));
+    return verifyStored(
+        part == 0
+            ? sendCommit(request, put -> bucket.send(name, put))
+            : bucket.send(name, request));
   }
 
   /// @param part the 1-based part number, or 0 for the whole object
@@ -268,7 +284,9 @@ final class S3ObjectWriter implements StorageDriver.AssembleHandle {
 
   private void completeMultipart(String id) throws DriverException {
     var request = S3ClientRequest.completeUpload(key, id, partEtags, partChecksums);
-    var response = bucket.sendLongRunning(name, withPrecondition(request), writtenBytes);
+    var response =
+        sendCommit(
+            withPrecondition(request), post -> bucket.sendLongRunning(name, post, writtenBytes));
     if (mode == WriteMode.CREATE_ONLY && response.status() == 501) {
       response = bucket.sendLongRunning(name, request, writtenBytes);
     }

@@ -42,6 +42,9 @@ import org.jspecify.annotations.Nullable;
 /// writes them back. A file lost that way is healed like any other. [#limitations] lists the
 /// missing extensions.
 public final class SftpDriver implements StorageDriver {
+  /// Bounds the requests that a server can cause with the path that it reports.
+  private static final int MAX_ROOT_DEPTH = 64;
+
   private static final Set<OpenMode> CREATE_NEW =
       EnumSet.of(OpenMode.Create, OpenMode.Exclusive, OpenMode.Write);
 
@@ -49,12 +52,19 @@ public final class SftpDriver implements StorageDriver {
       new FoldedNames(this, this::exists, /* checksParents= */ false);
   private final SftpSettings settings;
   private final String root;
+  private final SftpFileAttributes fileAttributes;
   private final SftpConnectionFactory connectionFactory;
   private final ConnectionPool<SftpConnection> pool;
   private final Semaphore readAheadPermits = new Semaphore(ReadAheadBuffer.MAX_STREAMS);
 
   public SftpDriver(SftpSettings settings) {
+    this(settings, /* mayHaveAcls= */ true);
+  }
+
+  /// @param mayHaveAcls false if the operator has declared that the server's files have none
+  public SftpDriver(SftpSettings settings, boolean mayHaveAcls) {
     this.settings = settings;
+    fileAttributes = new SftpFileAttributes(mayHaveAcls);
     // Servers resolve a relative path against the home directory, but do not expand a tilde.
     root = settings.root().replaceFirst("^(~(?=/|$)|$)", ".");
     connectionFactory = new SftpConnectionFactory(settings);
@@ -307,8 +317,30 @@ public final class SftpDriver implements StorageDriver {
 
   @Override
   public @Nullable UserFileAttributes readAttributes(String name) throws DriverException {
-    return SftpFileAttributes.from(
+    return fileAttributes.from(
         callIdempotent(name, connection -> connection.sftp().lstat(path(name))));
+  }
+
+  @Override
+  public List<UserFileAttributes> readRootAncestors() throws DriverException {
+    var ancestors = new ArrayList<UserFileAttributes>();
+    var path = callIdempotent("", connection -> connection.sftp().canonicalPath(path("")));
+    for (int end = path.lastIndexOf('/');
+        end > 0 && ancestors.size() < MAX_ROOT_DEPTH;
+        end = path.lastIndexOf('/', end - 1)) {
+      var ancestor = path.substring(0, end);
+      UserFileAttributes attributes = null;
+      try {
+        attributes =
+            fileAttributes.from(callIdempotent("", connection -> connection.sftp().stat(ancestor)));
+      } catch (DriverException e) {
+        if (!e.isNotFound() && !DirectoryWalker.isPathSpecific(e.error())) {
+          throw e;
+        }
+      }
+      ancestors.add(attributes == null ? UserFileAttributes.UNKNOWN_DIRECTORY : attributes);
+    }
+    return ancestors;
   }
 
   @Override
@@ -316,7 +348,7 @@ public final class SftpDriver implements StorageDriver {
     callIdempotent(
         name,
         connection -> {
-          SftpFileAttributes.write(connection.sftp(), path(name), attributes);
+          fileAttributes.write(connection.sftp(), path(name), attributes);
           return true;
         });
   }
@@ -510,6 +542,23 @@ public final class SftpDriver implements StorageDriver {
           connection.sftp().rename(path(from), path(to));
           return true;
         });
+  }
+
+  @Override
+  public void moveIntoExisting(String from, String to) throws DriverException {
+    validate(to);
+    callOnce(
+        from,
+        diagnosed(
+            from,
+            connection -> {
+              if (connection.posixRename() == null) {
+                connection.sftp().rename(path(from), path(to));
+              } else {
+                connection.posixRename().posixRename(path(from), path(to));
+              }
+              return true;
+            }));
   }
 
   /// Atomically renames a temporary file over `name`.

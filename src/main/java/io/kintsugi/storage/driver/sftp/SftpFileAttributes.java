@@ -11,24 +11,37 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Reads and writes ownership and mode. SFTP version 3 has no ACLs or extended attributes.
+/// Reads and writes ownership and mode.
+///
+/// SFTP version 3 shows no ACLs. If a file has one, its group bits are the ACL's mask and not the
+/// group's rights, and the ACL may exclude users that count as others. A new file also inherits its
+/// directory's ACL, which the group bits bring into effect.
 final class SftpFileAttributes {
   private static final Logger LOG = LoggerFactory.getLogger(SftpFileAttributes.class);
 
-  private SftpFileAttributes() {}
+  private static final int GROUP_BITS = 0070;
+  private static final int OTHER_BITS = 0007;
 
-  static @Nullable UserFileAttributes from(Attributes stat) {
+  private final boolean mayHaveAcls;
+
+  SftpFileAttributes(boolean mayHaveAcls) {
+    this.mayHaveAcls = mayHaveAcls;
+  }
+
+  @Nullable UserFileAttributes from(Attributes stat) {
     if (!stat.getFlags().contains(SftpClient.Attribute.Perms)) {
       return null;
     }
     int mode = stat.getPermissions() & UserFileAttributes.MODE_BITS;
-    return stat.getFlags().contains(SftpClient.Attribute.UidGid)
-        ? new UserFileAttributes(mode, stat.getUserId(), stat.getGroupId(), Map.of())
-        : UserFileAttributes.ofMode(mode);
+    var attributes =
+        stat.getFlags().contains(SftpClient.Attribute.UidGid)
+            ? new UserFileAttributes(mode, stat.getUserId(), stat.getGroupId(), Map.of())
+            : UserFileAttributes.ofMode(mode);
+    // An ACL with an empty mask has no effect.
+    return mayHaveAcls && (mode & GROUP_BITS) != 0 ? attributes.withUnknownAcl() : attributes;
   }
 
-  static void write(SftpClient client, String path, UserFileAttributes attributes)
-      throws IOException {
+  void write(SftpClient client, String path, UserFileAttributes attributes) throws IOException {
     var current = client.lstat(path);
     if (current.isSymbolicLink()) {
       // The server would change the link's target.
@@ -42,7 +55,11 @@ final class SftpFileAttributes {
         sameOwner
             || (gid != null
                 && trySet(client, path, new Attributes().owner(current.getUserId(), gid)));
-    trySet(client, path, new Attributes().perms(attributes.safeMode(sameOwner, sameGroup)));
+    int mode = attributes.safeMode(sameOwner, sameGroup);
+    if (mayHaveAcls) {
+      mode &= ~GROUP_BITS | ((mode & OTHER_BITS) << 3);
+    }
+    trySet(client, path, new Attributes().perms(mode));
   }
 
   /// Returns false if the server refuses the change. Connection failures are thrown.

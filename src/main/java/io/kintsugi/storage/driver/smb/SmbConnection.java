@@ -15,6 +15,10 @@ record SmbConnection(Socket socket, SMBClient client, Connection connection, Smb
     return !socket.isClosed() && share.isConnected();
   }
 
+  boolean isEncrypted() {
+    return connection.getConnectionContext().supportsEncryption();
+  }
+
   /// Closes the connection immediately and fails all pending requests.
   @Override
   public void close() throws IOException {

@@ -29,8 +29,8 @@ import java.util.concurrent.TimeUnit;
 import javax.net.SocketFactory;
 import org.jspecify.annotations.Nullable;
 
-/// Opens authenticated connections to one share. Only SMB 3 is offered, because it protects the
-/// negotiation of signing and encryption against downgrades.
+/// Opens authenticated SMB 3 connections to one share. They are encrypted if the server can do
+/// that, and signed otherwise.
 final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection> {
   private final SmbSettings settings;
   private final LoginGate loginGate;
@@ -49,7 +49,7 @@ final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection
             .withDfsEnabled(false)
             .withSigningEnabled(true)
             .withSigningRequired(true)
-            .withEncryptData(settings.encrypt())
+            .withEncryptData(true)
             .withSecurityProvider(new SmbSecurityProvider(validator))
             .withTransportLayerFactory(
                 new ValidatingTransportFactory(validator, sockets::closeSocket))
@@ -72,7 +72,7 @@ final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection
     try {
       var connection = client.connect(settings.host(), settings.port());
       // SMBJ would silently continue without encryption.
-      if (settings.encrypt() && !connection.getConnectionContext().supportsEncryption()) {
+      if (settings.requireEncryption() && !connection.getConnectionContext().supportsEncryption()) {
         throw new DriverException(
             new DriverError.Misconfigured(
                 "", "encrypt is set, but the server does not offer encryption"));

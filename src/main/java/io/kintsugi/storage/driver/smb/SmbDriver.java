@@ -32,6 +32,7 @@ import io.kintsugi.storage.driver.support.RecycleBinSearch;
 import io.kintsugi.storage.driver.support.RemoteValues;
 import io.kintsugi.storage.driver.support.SequentialFileWriter;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
@@ -50,6 +51,7 @@ public final class SmbDriver implements StorageDriver {
   private static final int NAME_LOCK_STRIPES = 64;
 
   private final SmbSettings settings;
+  private final boolean hasAcls;
   private final SmbEntryLookup entries;
   private final LoginGate loginGate = new LoginGate();
   private final ConnectionPool<SmbConnection> pool;
@@ -64,7 +66,13 @@ public final class SmbDriver implements StorageDriver {
   private volatile boolean purging;
 
   public SmbDriver(SmbSettings settings) {
+    this(settings, /* hasAcls= */ true);
+  }
+
+  /// @param hasAcls false if the operator has declared that the share alone decides access
+  public SmbDriver(SmbSettings settings, boolean hasAcls) {
     this.settings = settings;
+    this.hasAcls = hasAcls;
     entries = new SmbEntryLookup(settings.root());
     pool = new ConnectionPool<>(settings.pool(), new SmbConnectionFactory(settings, loginGate));
   }
@@ -251,8 +259,31 @@ public final class SmbDriver implements StorageDriver {
     callIdempotent(
         name,
         share -> {
-          SmbFileAttributes.write(share, path(share, name), attributes);
+          if (!SmbFileAttributes.write(share, path(share, name), attributes) && hasAcls) {
+            throw new DriverException(
+                new DriverError.AccessDenied(
+                    name,
+                    "the server does not let the user restrict access to it. Grant full control, or"
+                        + " set acls=false if the share alone decides access",
+                    false));
+          }
           return true;
+        });
+  }
+
+  @Override
+  public List<UserFileAttributes> readRootAncestors() throws DriverException {
+    return callIdempotent(
+        "",
+        share -> {
+          var ancestors = new ArrayList<UserFileAttributes>();
+          for (var path = settings.root(); !path.isEmpty(); ) {
+            path = PathValidator.parent(path);
+            ancestors.add(
+                SmbFileAttributes.read(share, path.replace('/', '\\'))
+                    .orElse(UserFileAttributes.UNKNOWN_DIRECTORY));
+          }
+          return ancestors;
         });
   }
 
@@ -466,6 +497,18 @@ public final class SmbDriver implements StorageDriver {
         });
   }
 
+  @Override
+  public void moveIntoExisting(String from, String to) throws DriverException {
+    callOnce(
+        from,
+        share -> {
+          try (var file = openFile(share, from, EnumSet.of(AccessMask.DELETE), FILE_OPEN)) {
+            file.rename(path(share, to), false);
+          }
+          return true;
+        });
+  }
+
   /// Atomically renames an open file over `name`, retrying while the target is open elsewhere.
   void replace(SmbFile file, String name) throws DriverException {
     requireNoConflict(name);
@@ -539,6 +582,13 @@ public final class SmbDriver implements StorageDriver {
             };
           }
         });
+  }
+
+  @Override
+  public List<String> limitations() throws DriverException {
+    return pool.run("", true, SmbConnection::isEncrypted)
+        ? List.of()
+        : List.of("the server does not offer encryption: traffic is only signed");
   }
 
   @Override

@@ -10,6 +10,7 @@ import com.hierynomus.msdtyp.SID;
 import com.hierynomus.msdtyp.SecurityDescriptor;
 import com.hierynomus.msdtyp.SecurityDescriptor.Control;
 import com.hierynomus.msdtyp.SecurityInformation;
+import com.hierynomus.msdtyp.ace.ACE;
 import com.hierynomus.msdtyp.ace.AceFlags;
 import com.hierynomus.msdtyp.ace.AceType;
 import com.hierynomus.msdtyp.ace.AceTypes;
@@ -23,24 +24,27 @@ import com.hierynomus.smbj.share.DiskEntry;
 import com.hierynomus.smbj.share.DiskShare;
 import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.storage.driver.DriverError;
+import java.util.ArrayList;
 import java.util.Base64;
 import java.util.EnumSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Maps file attributes to SMB security descriptors.
 ///
 /// A replacement on the same share gets the descriptor itself. Accounts cannot be mapped between
-/// origins, so a copy only preserves whether everyone may read it, and is otherwise private.
+/// origins, so a copy is only either readable by everyone or private.
 final class SmbFileAttributes {
   private static final Logger LOG = LoggerFactory.getLogger(SmbFileAttributes.class);
   private static final Set<SecurityInformation> ALL_PARTS =
       EnumSet.of(OWNER_SECURITY_INFORMATION, GROUP_SECURITY_INFORMATION, DACL_SECURITY_INFORMATION);
   private static final int OTHERS_READ = 04;
+  private static final int OTHERS_WRITE = 02;
+  private static final int OTHERS_EXECUTE = 01;
 
   private SmbFileAttributes() {}
 
@@ -54,50 +58,83 @@ final class SmbFileAttributes {
         });
   }
 
-  static void write(DiskShare share, String path, UserFileAttributes attributes) {
+  /// Returns false if the server leaves the file open to users that the attributes keep out. A copy
+  /// of a public file may keep the share's defaults.
+  static boolean write(DiskShare share, String path, UserFileAttributes attributes) {
     var current = findDescriptor(share, path).orElse(null);
     var encoded = attributes.extended().get(UserFileAttributes.SMB_DESCRIPTOR);
-    if (current == null || encode(current).equals(encoded)) {
-      return;
+    int mode = attributes.safeMode(false, false);
+    boolean mayKeepDefaults = encoded == null && (mode & OTHERS_READ) != 0;
+    if (current == null) {
+      return mayKeepDefaults;
     }
-    if (encoded != null
-        && (trySet(share, path, decode(encoded), ALL_PARTS)
-            || trySet(share, path, decode(encoded), EnumSet.of(DACL_SECURITY_INFORMATION)))) {
-      return;
+    var daclOnly = EnumSet.of(DACL_SECURITY_INFORMATION);
+    if (encoded != null) {
+      var wanted = decode(encoded);
+      if (encode(current).equals(encoded)
+          || trySet(share, path, wanted, ALL_PARTS)
+          || trySet(share, path, wanted, daclOnly)
+          || encode(describe(wanted.getDacl())).equals(encode(describe(current.getDacl())))) {
+        return true;
+      }
     }
-    if ((attributes.safeMode(false, false) & OTHERS_READ) == 0 && current.getOwnerSid() != null) {
-      var access =
-          isDirectory(share, path)
-              ? EnumSet.of(AccessMask.GENERIC_ALL)
-              : EnumSet.of(AccessMask.GENERIC_READ, AccessMask.GENERIC_WRITE, AccessMask.DELETE);
-      var acl =
-          new ACL(
-              ACL.ACL_REVISION,
-              List.of(AceTypes.accessAllowedAce(Set.of(), access, current.getOwnerSid())));
-      // The DACL is present, protected from inheritance, and stored in the descriptor.
-      var control = EnumSet.of(Control.DP, Control.PD, Control.SR);
-      trySet(
-          share,
-          path,
-          new SecurityDescriptor(control, null, null, null, acl),
-          EnumSet.of(DACL_SECURITY_INFORMATION));
+    var owner = current.getOwnerSid();
+    // Only the descriptor tells who else a replaced file was open to.
+    int othersBits = encoded == null ? mode : 0;
+    return (owner != null
+            && trySet(
+                share,
+                path,
+                describe(toAcl(owner, othersBits, isDirectory(share, path))),
+                daclOnly))
+        || mayKeepDefaults;
+  }
+
+  private static ACL toAcl(SID owner, int mode, boolean directory) {
+    var entries = new ArrayList<ACE>();
+    var access =
+        directory
+            ? EnumSet.of(AccessMask.GENERIC_ALL)
+            : EnumSet.of(AccessMask.GENERIC_READ, AccessMask.GENERIC_WRITE, AccessMask.DELETE);
+    entries.add(AceTypes.accessAllowedAce(Set.of(), access, owner));
+    if ((mode & OTHERS_READ) != 0) {
+      var shared = EnumSet.of(AccessMask.GENERIC_READ);
+      if ((mode & OTHERS_WRITE) != 0) {
+        shared.add(AccessMask.GENERIC_WRITE);
+      }
+      if ((mode & OTHERS_EXECUTE) != 0) {
+        shared.add(AccessMask.GENERIC_EXECUTE);
+      }
+      entries.add(AceTypes.accessAllowedAce(Set.of(), shared, SID.EVERYONE));
     }
+    return new ACL(ACL.ACL_REVISION, entries);
+  }
+
+  private static SecurityDescriptor describe(@Nullable ACL acl) {
+    // The DACL is present, protected from inheritance, and stored in the descriptor.
+    return new SecurityDescriptor(
+        EnumSet.of(Control.DP, Control.PD, Control.SR), null, null, null, acl);
   }
 
   private static boolean isDirectory(DiskShare share, String path) {
     return share.getFileInformation(path).getStandardInformation().isDirectory();
   }
 
+  /// Samba shows a user that a POSIX ACL excludes as an entry that allows nothing.
   private static boolean isPublic(SecurityDescriptor descriptor) {
     var acl = descriptor.getDacl();
-    return acl == null
-        || (acl.getAces().stream()
-                .allMatch(ace -> ace.getAceHeader().getAceType() == AceType.ACCESS_ALLOWED_ACE_TYPE)
-            && acl.getAces().stream()
-                .anyMatch(ace ->
-                    ace.getSid().equals(SID.EVERYONE)
-                        && !ace.getAceHeader().getAceFlags().contains(AceFlags.INHERIT_ONLY_ACE)
-                        && (ace.getAccessMask() & AccessMask.FILE_READ_DATA.getValue()) != 0));
+    if (acl == null) {
+      return true;
+    }
+    var effective =
+        acl.getAces().stream()
+            .filter(ace -> !ace.getAceHeader().getAceFlags().contains(AceFlags.INHERIT_ONLY_ACE))
+            .toList();
+    return effective.stream().anyMatch(ace -> ace.getSid().equals(SID.EVERYONE))
+        && effective.stream()
+            .allMatch(ace ->
+                ace.getAceHeader().getAceType() == AceType.ACCESS_ALLOWED_ACE_TYPE
+                    && (ace.getAccessMask() & AccessMask.FILE_READ_DATA.getValue()) != 0);
   }
 
   private static Optional<SecurityDescriptor> findDescriptor(DiskShare share, String path) {

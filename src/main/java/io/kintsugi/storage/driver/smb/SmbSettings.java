@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param root the directory within the share; `""` for the whole share
 /// @param domain null for none
-/// @param encrypt true to use encryption even if the server does not require it
+/// @param requireEncryption true to refuse a server that cannot encrypt
 public record SmbSettings(
     String host,
     int port,
@@ -17,7 +17,7 @@ public record SmbSettings(
     String user,
     @Nullable String domain,
     Secret password,
-    boolean encrypt,
+    boolean requireEncryption,
     ConnectionPoolSettings pool) {
   public static final int DEFAULT_PORT = 445;
 }

@@ -31,11 +31,15 @@ public final class NetworkShareDriverFactory {
         .register(
             OriginKind.SFTP,
             (definition, credentials) ->
-                new SftpDriver(sftpSettings(definition.settings(), credentials)))
+                new SftpDriver(
+                    sftpSettings(definition.settings(), credentials),
+                    parseBoolean(definition.settings(), "acls", true)))
         .register(
             OriginKind.SMB,
             (definition, credentials) ->
-                new SmbDriver(smbSettings(definition.settings(), credentials)));
+                new SmbDriver(
+                    smbSettings(definition.settings(), credentials),
+                    parseBoolean(definition.settings(), "acls", true)));
   }
 
   /// By default the path itself must be a mount point.
@@ -88,7 +92,7 @@ public final class NetworkShareDriverFactory {
         settings.getOrDefault("user", ""),
         settings.get("workgroup"),
         password,
-        parseBoolean(settings, "encrypt"),
+        parseBoolean(settings, "encrypt", false),
         ConnectionPoolSettings.DEFAULT);
   }
 
@@ -103,8 +107,9 @@ public final class NetworkShareDriverFactory {
     return Integer.parseInt(text);
   }
 
-  private static boolean parseBoolean(Map<String, String> settings, String name) {
-    return switch (settings.getOrDefault(name, "false")) {
+  private static boolean parseBoolean(
+      Map<String, String> settings, String name, boolean defaultValue) {
+    return switch (settings.getOrDefault(name, String.valueOf(defaultValue))) {
       case "true" -> true;
       case "false" -> false;
       default -> throw new IllegalArgumentException(name + " must be true or false");

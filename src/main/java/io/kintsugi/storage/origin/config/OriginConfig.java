@@ -8,6 +8,7 @@ import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.contract.origin.TrafficBudget;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collections;
@@ -21,6 +22,7 @@ import org.jspecify.annotations.Nullable;
 /// @param offline whether the node runs only for a recovery
 /// @param journal whether the journal is deployed
 /// @param unhealthyThresholds the consecutive failures that make an origin unhealthy, by kind
+/// @param acceptedRisks those with which a new origin of the configuration may be taken into use
 public record OriginConfig(
     List<OriginDefinition> origins,
     PoolConfig pool,
@@ -32,6 +34,7 @@ public record OriginConfig(
     boolean journal,
     @Nullable Long checkTimeoutMillis,
     Map<String, Integer> unhealthyThresholds,
+    AcceptedRisks acceptedRisks,
     @JsonUnwrapped Tuning tuning) {
   /// The settings that only `verticles.json` changes.
   ///

@@ -6,13 +6,16 @@ import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.runtime.FileOrigin;
 import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Decides which attributes a written file and its new directories get. Methods that may throw
 /// [DriverException] block.
 ///
 /// A file that replaces another inherits from that file. A new file or directory inherits from its
-/// counterpart on another origin.
+/// counterpart on another origin. Whatever is unknown counts as private.
 ///
 /// @param counterpart the attributes of the same key on another origin
 public record AttributeInheritance(String path, PathAttributes counterpart, Purpose purpose) {
@@ -30,9 +33,14 @@ public record AttributeInheritance(String path, PathAttributes counterpart, Purp
   public static PathAttributes readPath(StorageDriver driver, String path) throws DriverException {
     var levels = new HashMap<Integer, UserFileAttributes>();
     var name = "";
+    int rootLevel = level(path, name) + 1;
     var root = find(driver, name, StorageDriver.Kind.DIRECTORY);
     if (root != null) {
-      levels.put(level(path, name) + 1, root.portable());
+      levels.put(rootLevel, root.portable());
+    }
+    var ancestors = driver.readRootAncestors();
+    for (int i = 0; i < ancestors.size(); i++) {
+      levels.put(rootLevel + 1 + i, ancestors.get(i).portable());
     }
     for (var segment : path.split("/", -1)) {
       name = name.isEmpty() ? segment : name + "/" + segment;
@@ -51,11 +59,22 @@ public record AttributeInheritance(String path, PathAttributes counterpart, Purp
     return (int) path.chars().skip(ancestor.length()).filter(c -> c == '/').count();
   }
 
+  /// Returns null if there is no such entry. A link counts as a private file, because its target
+  /// may be one.
   private static @Nullable UserFileAttributes find(
       StorageDriver driver, String name, StorageDriver.Kind kind) throws DriverException {
+    boolean isFile = kind == StorageDriver.Kind.FILE;
     try {
+      var found = driver.stat(name).kind();
+      if (found != kind) {
+        return isFile && found != StorageDriver.Kind.DIRECTORY
+            ? UserFileAttributes.OWNER_ONLY
+            : null;
+      }
       var attributes = driver.readAttributes(name);
-      return attributes != null && driver.stat(name).kind() == kind ? attributes : null;
+      var unknown = isFile ? UserFileAttributes.OWNER_ONLY : UserFileAttributes.UNKNOWN_DIRECTORY;
+      // The entry may have been swapped meanwhile.
+      return attributes != null && driver.stat(name).kind() == kind ? attributes : unknown;
     } catch (DriverException e) {
       if (e.isNotFound()) {
         return null;
@@ -64,9 +83,20 @@ public record AttributeInheritance(String path, PathAttributes counterpart, Purp
     }
   }
 
-  /// Returns the attributes for the file or one of its ancestors if it does not exist yet, or null
-  /// for the backend's defaults.
-  @Nullable UserFileAttributes forNew(String name) {
+  /// Returns the attributes for a missing ancestor of the file, or null for the backend's defaults.
+  @Nullable UserFileAttributes forNewDirectory(FileOrigin origin, String directory)
+      throws DriverException {
+    var inherited = inherited(directory);
+    return inherited == null || !origin.hasDirectories()
+        ? inherited
+        : restrict(
+            origin.driver(),
+            directory,
+            inherited,
+            above(counterpart.levels(), level(path, directory)));
+  }
+
+  private @Nullable UserFileAttributes inherited(String name) {
     var attributes = counterpart.levels().get(level(path, name));
     return attributes == null && purpose != Purpose.UPLOAD
         ? UserFileAttributes.OWNER_ONLY
@@ -79,34 +109,58 @@ public record AttributeInheritance(String path, PathAttributes counterpart, Purp
       // Objects have no permissions, and their metadata describes the old content.
       return null;
     }
-    var replaced = find(origin.driver(), path, StorageDriver.Kind.FILE);
-    if (replaced == null) {
-      var inherited = forNew(path);
-      return inherited == null ? null : restrict(origin.driver(), inherited);
+    var driver = origin.driver();
+    var replaced = find(driver, path, StorageDriver.Kind.FILE);
+    if (replaced != null && purpose == Purpose.REPAIR) {
+      return replaced;
     }
+    var attributes = replaced == null ? inherited(path) : replaced;
     var source = counterpart.levels().get(0);
-    return switch (purpose) {
-      case UPLOAD -> replaced.withoutPrivileges();
-      case COPY ->
-          restrict(origin.driver(), source == null ? replaced : replaced.updatedFrom(source));
-      case REPAIR -> replaced;
-    };
+    if (replaced != null && source != null && purpose == Purpose.COPY) {
+      attributes = replaced.updatedFrom(source);
+    }
+    var original = counterpart.original().get(0);
+    if (original != null) {
+      attributes = attributes == null ? original : attributes.updatedFrom(original);
+    }
+    if (attributes == null) {
+      return null;
+    }
+    // An upload leaves an existing file as accessible as it was.
+    var directories =
+        Stream.concat(
+            replaced != null && purpose == Purpose.UPLOAD
+                ? Stream.empty()
+                : above(counterpart.levels(), 0).stream(),
+            above(counterpart.original(), 0).stream());
+    return restrict(driver, path, attributes, directories.toList()).withoutPrivileges();
   }
 
-  /// Removes privileges, and makes the file owner-only if a directory protects its counterpart but
-  /// the corresponding directory on this origin does not.
-  private UserFileAttributes restrict(StorageDriver driver, UserFileAttributes attributes)
+  private static List<UserFileAttributes> above(
+      Map<Integer, UserFileAttributes> levels, int level) {
+    return levels.entrySet().stream()
+        .filter(entry -> entry.getKey() > level)
+        .map(Map.Entry::getValue)
+        .toList();
+  }
+
+  /// Leaves access to the owner alone if one of the source's directories keeps users out, and none
+  /// of the ancestors of `name` on this origin does the same.
+  private static UserFileAttributes restrict(
+      StorageDriver driver,
+      String name,
+      UserFileAttributes attributes,
+      List<UserFileAttributes> sourceDirectories)
       throws DriverException {
-    for (var entry : counterpart.levels().entrySet()) {
-      var source = entry.getValue();
-      if (entry.getKey() > 0 && !source.isSearchableByAll()) {
-        var target = readPath(driver, path).levels().get(entry.getKey());
-        if (target == null || target.grantsMoreSearchAccessThan(source)) {
-          return attributes.updatedFrom(UserFileAttributes.ofMode(0)).withoutPrivileges();
-        }
-      }
+    var closed = sourceDirectories.stream().filter(source -> !source.isSearchableByAll()).toList();
+    if (closed.isEmpty() || attributes.equals(attributes.forOwnerOnly())) {
+      return attributes;
     }
-    return attributes.withoutPrivileges();
+    var own = above(readPath(driver, name).levels(), 0);
+    return closed.stream()
+            .allMatch(source -> own.stream().anyMatch(target -> target.protectsAsWellAs(source)))
+        ? attributes
+        : attributes.forOwnerOnly();
   }
 
   /// Protects a temporary file before its first byte is written. Closes it on failure.

@@ -6,6 +6,8 @@ import io.kintsugi.contract.origin.OriginFileReadContract.HashFile;
 import io.kintsugi.core.ByteRateLimiter;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.storage.driver.DriverError;
+import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.health.IoOperationType;
 import io.kintsugi.storage.origin.runtime.FileOrigin;
@@ -52,7 +54,7 @@ public final class FileHasher {
         .compose(file -> {
           var hasher = new FileHasher(origin, request, file, deadlineNanos);
           file.adviseSequentialRead(0, request.fingerprint().sizeBytes());
-          hasher.readNext();
+          hasher.begin();
           return hasher.result.future().onComplete(_ -> origin.closeAsync(file));
         });
   }
@@ -65,6 +67,33 @@ public final class FileHasher {
         ? FileStat.awaitStableFingerprint(
             origin, UserFilePaths.toFileFingerprint(request.fingerprint()))
         : Future.succeededFuture();
+  }
+
+  private void begin() {
+    if (request.fingerprint().tag() == null || !origin.hasDirectories()) {
+      readNext();
+      return;
+    }
+    origin
+        .run(this::writeBack)
+        .onSuccess(_ -> readNext())
+        .onFailure(cause -> result.fail(origin.recordFailure(IoOperationType.READ, cause)));
+  }
+
+  /// Linux updates the ctime only for the first write to a mapped page after its write-back.
+  /// Further writes to a page that was hashed while it was dirty would look like corruption.
+  /// Blocks.
+  private boolean writeBack() throws DriverException {
+    try {
+      origin.driver().flushFile(FileStat.contentPath(origin, request.path(), request.boundary()));
+      return true;
+    } catch (DriverException e) {
+      // Read-only formats such as SquashFS refuse the call.
+      if (e.error() instanceof DriverError.Io || e.error() instanceof DriverError.ReadOnly) {
+        return false;
+      }
+      throw e;
+    }
   }
 
   private void readNext() {

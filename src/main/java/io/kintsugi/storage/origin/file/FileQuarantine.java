@@ -78,6 +78,11 @@ public final class FileQuarantine {
   }
 
   private static String quarantinePath(String path, String id) {
+    return DIRECTORY + "/" + id + "-" + creatableName(path);
+  }
+
+  /// Returns the file's name in a form that every backend can create after a short prefix.
+  static String creatableName(String path) {
     // A share can hold names that it does not let a client create.
     var fileName =
         path.substring(path.lastIndexOf('/') + 1)
@@ -85,7 +90,7 @@ public final class FileQuarantine {
     while (fileName.getBytes(UTF_8).length > MAX_NAME_BYTES) {
       fileName = fileName.substring(fileName.offsetByCodePoints(0, 1));
     }
-    return DIRECTORY + "/" + id + "-" + fileName;
+    return fileName;
   }
 
   /// Copies the file and returns its quarantine path.

@@ -8,6 +8,7 @@ import io.kintsugi.storage.driver.DirectoryWalker;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.origin.io.IoTask;
 import io.kintsugi.storage.origin.runtime.FileOrigin;
 import io.kintsugi.storage.origin.runtime.UserFilePaths;
 import io.vertx.core.Future;
@@ -36,6 +37,16 @@ public final class FileStat {
   static Fingerprint fingerprint(FileOrigin origin, String path, String boundary)
       throws DriverException {
     return fingerprint(locate(origin, path, boundary).entry());
+  }
+
+  /// Returns false if the file is missing, and fails with CONFLICT if it has another fingerprint.
+  static boolean existsUnchanged(FileOrigin origin, String path, Fingerprint expected)
+      throws DriverException {
+    var current = IoTask.nullIfMissing(() -> fingerprint(origin, path));
+    if (current != null && !current.equals(expected)) {
+      throw fileChanged(origin, path);
+    }
+    return current != null;
   }
 
   /// Returns the path to open for a file's content, which is another one if the file is a link.
@@ -124,7 +135,7 @@ public final class FileStat {
       if (!e.isNotFound()) {
         throw e;
       }
-      origin.directories().create(directory, inheritance.forNew(directory));
+      origin.directories().create(directory, inheritance.forNewDirectory(origin, directory));
     }
   }
 
@@ -139,6 +150,17 @@ public final class FileStat {
           origin.id(),
           path,
           e.error().describe());
+    }
+  }
+
+  /// Lets the server of a shared origin repeat the comparison with the file that is replaced,
+  /// because this node may be paused and replaced before its request arrives.
+  ///
+  /// @param replaced null if there must be no file
+  public static void expectTarget(
+      FileOrigin origin, StorageDriver.ReplaceHandle file, @Nullable FileFingerprint replaced) {
+    if (origin.isShared() && (replaced == null || replaced.tag() != null)) {
+      file.expectTarget(replaced == null ? null : replaced.tag());
     }
   }
 

@@ -149,6 +149,7 @@ public final class FileWriteHandler {
             () -> {
               if (expected != null) {
                 requireFingerprint(staged.path(), expected.fingerprint());
+                staged.expectTarget(expected.fingerprint());
               }
               return staged.publish();
             });
@@ -186,11 +187,16 @@ public final class FileWriteHandler {
   private Future<EmptyResponse> quarantine(QuarantineFile request) {
     UserFilePaths.requireValid(request.path());
     origin.requireWritable();
-    return copyToQuarantine(request.path(), request.fingerprint())
+    return copyIfPresent(request.path(), request.fingerprint())
+        .recover(cause -> Future.failedFuture(origin.recordFailure(IoOperationType.WRITE, cause)));
+  }
+
+  private Future<EmptyResponse> copyIfPresent(String path, Fingerprint fingerprint) {
+    return copyToQuarantine(path, fingerprint)
         .recover(cause ->
             DriverErrorMapper.driverError(cause) instanceof DriverError.NotFound
                 ? Future.succeededFuture(new EmptyResponse())
-                : Future.failedFuture(origin.recordFailure(IoOperationType.WRITE, cause)));
+                : Future.failedFuture(cause));
   }
 
   private Future<EmptyResponse> copyToQuarantine(String path, Fingerprint fingerprint) {
@@ -202,14 +208,26 @@ public final class FileWriteHandler {
 
   private Future<EmptyResponse> remove(RemoveFile request) {
     UserFilePaths.requireValid(request.path());
+    return (origin.isShared() ? removeShared(request) : removeUnshared(request))
+        .recover(cause -> Future.failedFuture(origin.recordFailure(IoOperationType.WRITE, cause)));
+  }
+
+  /// A move to the quarantine cannot be fenced, so the file is copied there.
+  private Future<EmptyResponse> removeShared(RemoveFile request) {
+    return (request.quarantine()
+            ? copyIfPresent(request.path(), request.fingerprint())
+            : Future.<EmptyResponse>succeededFuture())
+        .compose(_ -> new SharedFileRemoval(origin, request).run());
+  }
+
+  private Future<EmptyResponse> removeUnshared(RemoveFile request) {
     return remove(request, request.quarantine())
         .recover(cause ->
             // A file on a different file system than the root cannot be renamed, so copy it.
             request.quarantine() && DriverErrorMapper.driverError(cause) instanceof DriverError.Io
                 ? copyToQuarantine(request.path(), request.fingerprint())
                     .compose(_ -> remove(request, false))
-                : Future.failedFuture(cause))
-        .recover(cause -> Future.failedFuture(origin.recordFailure(IoOperationType.WRITE, cause)));
+                : Future.failedFuture(cause));
   }
 
   private Future<EmptyResponse> remove(RemoveFile request, boolean moveToQuarantine) {
@@ -221,12 +239,8 @@ public final class FileWriteHandler {
 
   private EmptyResponse removeIfUnchanged(RemoveFile request, boolean moveToQuarantine)
       throws DriverException {
-    var current = currentFingerprint(request.path());
-    if (current == null) {
+    if (!FileStat.existsUnchanged(origin, request.path(), request.fingerprint())) {
       return new EmptyResponse();
-    }
-    if (!current.equals(request.fingerprint())) {
-      throw FileStat.fileChanged(origin, request.path());
     }
     if (moveToQuarantine) {
       FileQuarantine.move(origin, request.path());

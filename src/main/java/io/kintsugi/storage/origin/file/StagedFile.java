@@ -12,11 +12,13 @@ import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.support.PathValidator;
 import io.kintsugi.storage.origin.health.IoOperationType;
 import io.kintsugi.storage.origin.runtime.FileOrigin;
+import io.kintsugi.storage.origin.runtime.UserFilePaths;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -146,7 +148,7 @@ final class StagedFile {
       return false;
     }
     try {
-      origin.directories().create(directory, inheritance.forNew(directory));
+      origin.directories().create(directory, inheritance.forNewDirectory(origin, directory));
       return true;
     } catch (DriverException e) {
       if (e.error() instanceof DriverError.AlreadyExists) {
@@ -279,6 +281,12 @@ final class StagedFile {
           return writtenBytes;
         })
         .onFailure(cause -> abort(KintsugiException.from(cause)));
+  }
+
+  /// @param replaced null if there must be no file
+  void expectTarget(@Nullable Fingerprint replaced) {
+    FileStat.expectTarget(
+        origin, file, replaced == null ? null : UserFilePaths.toFileFingerprint(replaced));
   }
 
   /// Makes the sealed file visible and its name durable. Blocks.

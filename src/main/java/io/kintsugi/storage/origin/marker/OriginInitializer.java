@@ -11,8 +11,10 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.origin.MarkerState;
+import io.kintsugi.contract.origin.OriginFinding;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
@@ -37,6 +39,8 @@ import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -138,6 +142,8 @@ public final class OriginInitializer {
   private final OriginIoExecutor executor;
   private final Supplier<Duration> probeTimeout;
   private final boolean offline;
+  private final AcceptedRisks acceptedAtStart;
+  private final FirstUseCheck firstUseCheck;
 
   /// When the first of the current run of unanswered probes began, or null.
   private @Nullable Instant silentSince;
@@ -149,29 +155,78 @@ public final class OriginInitializer {
       KeyRing keys,
       OriginKeyState keyState,
       StorageDriver driver,
-      OriginIoExecutor executor) {
+      OriginIoExecutor executor,
+      FirstUseCheck firstUseCheck) {
     this.env = env;
     this.liveConfig = liveConfig;
     this.keys = keys;
     this.keyState = keyState;
     this.driver = driver;
     this.executor = executor;
+    this.firstUseCheck = firstUseCheck;
     offline = config.offline();
+    acceptedAtStart = config.acceptedRisks();
     probeTimeout = () -> liveConfig.probeTimeout(config.checkTimeout());
   }
 
   /// Determines ownership and completes any pending initialization. Driver errors are part of the
-  /// result; catalog errors fail the future.
+  /// result; catalog errors fail the future. A new origin stays uninitialized while it has a risk
+  /// that is not accepted.
   public Future<Ownership> initialize() {
     return loadCatalogState()
         .compose(attempt -> advance(attempt, OriginMarkerPolicy::nextStep, MAX_STEPS));
   }
 
-  /// Initializes a blank origin with a new incarnation.
+  /// Initializes a blank origin with a new incarnation. Refuses a new origin whose risks are not
+  /// accepted.
   public Future<Ownership> replace(AcceptedRisks accepted) {
     return loadCatalogState()
         .map(loaded -> new Attempt(loaded.cluster(), loaded.row(), loaded.cached(), accepted))
-        .compose(attempt -> advance(attempt, OriginMarkerPolicy::firstReplacementStep, MAX_STEPS));
+        .compose(attempt ->
+            findUnacceptedRisk(attempt)
+                .compose(found ->
+                    found.isPresent()
+                        ? Future.failedFuture(refusal(found.get()))
+                        : advance(attempt, OriginMarkerPolicy::firstReplacementStep, MAX_STEPS)));
+  }
+
+  private KintsugiException refusal(OriginFinding finding) {
+    return riskOf(finding)
+        .refusal("Cannot use origin %s. %s".formatted(liveConfig.id(), finding.text()));
+  }
+
+  private static Risk riskOf(OriginFinding finding) {
+    return Objects.requireNonNull(finding.risk());
+  }
+
+  /// The catalog row records the acceptance, so an origin that has one is not checked again.
+  private Future<Optional<OriginFinding>> findUnacceptedRisk(Attempt attempt) {
+    return attempt.row() != null
+        ? Future.succeededFuture(Optional.empty())
+        : firstUseCheck
+            .run()
+            .map(findings ->
+                findings.stream()
+                    .filter(finding -> finding.risk() != null)
+                    .filter(finding -> !attempt.accepted().contains(riskOf(finding)))
+                    .filter(finding -> !acceptedAtStart.contains(riskOf(finding)))
+                    .findFirst())
+            .recover(
+                cause -> Future.failedFuture(DriverErrorMapper.toFailure(liveConfig.id(), cause)));
+  }
+
+  /// Completes with the reason why the step must wait, if it would take a new origin into use.
+  private Future<Optional<String>> findObstacle(Attempt attempt, Step step) {
+    if (!(step instanceof Step.SaveNew)) {
+      return Future.succeededFuture(Optional.empty());
+    }
+    return findUnacceptedRisk(attempt)
+        .map(found ->
+            found.map(finding ->
+                "%s To use it as it is, run 'kintsugi origins replace %s --accept-risk %s'"
+                    .formatted(finding.text(), liveConfig.id(), riskOf(finding).label())))
+        .otherwise(cause ->
+            Optional.of("its risks cannot be checked: " + KintsugiException.from(cause).text()));
   }
 
   /// Probes the marker against the cached catalog row without changing anything.
@@ -325,11 +380,18 @@ public final class OriginInitializer {
               rejectUnwritableReplacement(
                   policy.nextStep(attempt.catalogFacts(liveConfig.id()), probe.observation()),
                   probe);
-          return step instanceof Step.Finish(var markerState, var reason)
-              ? Future.succeededFuture(attempt.toOwnership(markerState, reason, probe))
-              : execute(attempt, step, policy)
-                  .compose(next -> advance(next, OriginMarkerPolicy::nextStep, stepsLeft - 1))
-                  .recover(cause -> onStepFailed(attempt, probe, cause));
+          if (step instanceof Step.Finish(var markerState, var reason)) {
+            return Future.succeededFuture(attempt.toOwnership(markerState, reason, probe));
+          }
+          return findObstacle(attempt, step)
+              .compose(obstacle ->
+                  obstacle.isPresent()
+                      ? Future.succeededFuture(
+                          attempt.toOwnership(MarkerState.NEW, obstacle.get(), probe))
+                      : execute(attempt, step, policy)
+                          .compose(
+                              next -> advance(next, OriginMarkerPolicy::nextStep, stepsLeft - 1))
+                          .recover(cause -> onStepFailed(attempt, probe, cause)));
         });
   }
 

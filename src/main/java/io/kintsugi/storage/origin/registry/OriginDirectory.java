@@ -20,7 +20,6 @@ import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginFinding;
 import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.contract.risk.AcceptedRisks;
-import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
@@ -266,9 +265,7 @@ public final class OriginDirectory {
             .compose(file ->
                 guard.run(
                     registry.describeChange(file.origins(), pool),
-                    // Origins that are not open yet may take over the writes.
-                    AcceptedRisks.NONE.withIf(
-                        pool == null && addsShardOrigin(file), Risk.WRITES_STOP),
+                    AcceptedRisks.NONE,
                     () ->
                         applyFile(
                             file,
@@ -279,12 +276,6 @@ public final class OriginDirectory {
                 reportReconfiguration();
               }
             }));
-  }
-
-  private boolean addsShardOrigin(ValidatedFile file) {
-    return file.origins().definitions().stream()
-        .anyMatch(
-            origin -> origin.enabled() && !origin.holdsFiles() && !registry.contains(origin.id()));
   }
 
   private Future<Void> applyFile(ValidatedFile file, Supplier<Future<?>> check) {

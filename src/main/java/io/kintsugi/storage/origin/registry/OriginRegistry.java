@@ -34,8 +34,12 @@ import io.kintsugi.storage.origin.config.OriginDefinitionMerger;
 import io.kintsugi.storage.origin.config.OriginLocationGuard;
 import io.kintsugi.storage.origin.config.OriginLocationGuard.Backend;
 import io.kintsugi.storage.origin.config.OriginLocationGuard.KnownOrigins;
+import io.kintsugi.storage.origin.io.OriginIoExecutor;
+import io.kintsugi.storage.origin.marker.FirstUseCheck;
 import io.kintsugi.storage.origin.registry.OriginPreflightCheck.Transition;
+import io.vertx.core.Context;
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -75,6 +79,7 @@ public final class OriginRegistry {
         OriginConfig config,
         OriginConfig.LiveConfig liveConfig,
         StorageDriver driver,
+        FirstUseCheck firstUseCheck,
         Consumer<OriginState> stateListener);
   }
 
@@ -366,7 +371,22 @@ public final class OriginRegistry {
             .filter(id -> !configured.ids().contains(id) && entries.containsKey(id))
             .filter(id -> require(id).isHostedHere() && require(id).version() == 0)
             .collect(Collectors.toSet());
+    if (pool != null || !definitions.isEmpty() || !closedIds.isEmpty()) {
+      // New origins may take over the writes.
+      configured.definitions().stream()
+          .filter(origin -> origin.enabled() && !origin.holdsFiles() && !contains(origin.id()))
+          .forEach(origin -> definitions.put(origin.id(), origin));
+    }
     return new PoolChange(RELOAD_ACTION, definitions, closedIds, Set.of(), closedIds, pool);
+  }
+
+  /// Returns the entries, and detached ones for the origins that a change adds to this node.
+  List<OriginRegistryEntry> entriesWithAdded(PoolChange change) {
+    var added =
+        change.definitions().values().stream()
+            .filter(origin -> !contains(origin.id()))
+            .map(origin -> OriginRegistryEntry.planned(origin, env.node(), config.zone()));
+    return Stream.concat(entries.values().stream(), added).toList();
   }
 
   private boolean isChanged(OriginDefinition fromConfigFile) {
@@ -810,6 +830,7 @@ public final class OriginRegistry {
             config,
             liveConfig,
             driver,
+            firstUseCheck(entry, driver),
             state -> {
               entry.onStateReported(generation, state);
               onStateChanged.run();
@@ -825,6 +846,36 @@ public final class OriginRegistry {
           onStateChanged.run();
         })
         .mapEmpty();
+  }
+
+  /// Returns a check that runs on this context, and responds on that of its caller.
+  private FirstUseCheck firstUseCheck(OriginRegistryEntry entry, StorageDriver driver) {
+    var context = vertx.getOrCreateContext();
+    return () -> {
+      var caller = vertx.getOrCreateContext();
+      Promise<List<OriginFinding>> findings = Promise.promise();
+      context.runOnContext(_ ->
+          inspectFirstUse(context, entry, driver)
+              .onComplete(result -> caller.runOnContext(_ -> findings.handle(result))));
+      return findings.future();
+    };
+  }
+
+  /// An origin that a request has added has passed the same checks there.
+  private Future<List<OriginFinding>> inspectFirstUse(
+      Context context, OriginRegistryEntry entry, StorageDriver driver) {
+    var definition = entry.definition();
+    if (entry.version() > 0 && !isConfigured(definition.id())) {
+      return Future.succeededFuture(List.of());
+    }
+    var executor =
+        new OriginIoExecutor(env, context, definition.id(), "trial", config.operationTimeout(), 1);
+    return executor
+        .run(() -> OriginSurvey.inspectShardServer(driver, false))
+        .onComplete(_ -> executor.close())
+        .compose(server ->
+            inspectMount(definition)
+                .map(mount -> Stream.concat(server.stream(), mount.stream()).toList()));
   }
 
   /// Applies to current and future origins.

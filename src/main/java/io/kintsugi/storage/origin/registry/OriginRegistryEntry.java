@@ -53,6 +53,24 @@ final class OriginRegistryEntry {
     this.version = version;
   }
 
+  /// Returns a detached entry for an origin that has yet to be opened, as if it were healthy and
+  /// empty.
+  static OriginRegistryEntry planned(
+      OriginDefinition definition, String node, @Nullable String zone) {
+    var entry = new OriginRegistryEntry(definition, 0);
+    entry.assignToThisNode(node, zone);
+    entry.deploymentId = "planned";
+    entry.state =
+        OriginState.planned(
+            definition.id(),
+            definition.kind(),
+            DriverFactory.location(definition),
+            definition.domain(),
+            Long.MAX_VALUE,
+            0);
+    return entry;
+  }
+
   OriginDefinition definition() {
     return definition;
   }

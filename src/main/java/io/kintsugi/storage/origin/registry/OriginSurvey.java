@@ -36,13 +36,21 @@ final class OriginSurvey {
       findings.add(OriginFinding.warning("Limitation: " + limitation + "."));
     }
     if (!definition.holdsFiles()) {
-      if (!driver.canFlush()) {
-        var text =
-            "The server cannot flush files, so a power cut there loses shards that it has acknowledged. Enable fsync@openssh.com on it.";
-        findings.add(OriginFinding.problem(text).withRisk(Risk.NO_FLUSH));
-      }
-      findings.addAll(driver.inspectRetention(true));
+      findings.addAll(inspectShardServer(driver, true));
     }
+    return findings;
+  }
+
+  /// Finds out whether the server endangers shards.
+  static List<OriginFinding> inspectShardServer(StorageDriver driver, boolean mayWrite)
+      throws DriverException {
+    var findings = new ArrayList<OriginFinding>();
+    if (!driver.canFlush()) {
+      var text =
+          "The server cannot flush files, so a power cut there loses shards that it has acknowledged. Enable fsync@openssh.com on it.";
+      findings.add(OriginFinding.problem(text).withRisk(Risk.NO_FLUSH));
+    }
+    findings.addAll(driver.inspectRetention(mayWrite));
     return findings;
   }
 

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 /// What an operator's action would take away from the pool, for [PoolChangeGuard] to judge.
 ///
 /// @param action completes "Cannot", as in "drain origin disk-1"
-/// @param definitions the new definitions of existing origins, by id
+/// @param definitions the new definitions of changed and added origins, by id
 /// @param stoppedIds origins that can be neither read nor written until the action is undone
 /// @param lostIds origins whose shards are given up for good
 /// @param drainingIds origins that take no new shards and leave the pool

@@ -109,7 +109,7 @@ public final class PoolChangeGuard {
 
   private Future<?> check(PoolChange change, AcceptedRisks accepted) {
     var before = PoolPreview.of(registry.entries(), placement.config());
-    var after = PoolPreview.after(registry.entries(), placement.config(), change);
+    var after = PoolPreview.after(registry.entriesWithAdded(change), placement.config(), change);
     return requireNoLoss(change, after, accepted)
         .compose(_ -> requireReadable(change, before, after, accepted))
         .compose(_ -> requireTreesKept(change, before, after, accepted))

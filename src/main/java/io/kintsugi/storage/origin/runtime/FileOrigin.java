@@ -64,6 +64,7 @@ public final class FileOrigin extends AbstractOrigin {
   private final DirectoryPager pager;
   private final OverwriteLog overwrites;
   private final NestedMounts mounts;
+  private final boolean shared;
 
   /// Null unless another node can have owned this origin and publishes files by renaming them.
   private final @Nullable FormerOwnerFence formerOwnerFence;
@@ -89,8 +90,8 @@ public final class FileOrigin extends AbstractOrigin {
     mounts =
         new NestedMounts(
             env, liveConfig.id(), driver, kind == OriginKind.LOCAL || kind == OriginKind.NFS);
-    boolean shared = env.bus().isClustered() && kind != OriginKind.LOCAL && kind != OriginKind.S3;
-    formerOwnerFence = shared ? new FormerOwnerFence(driver) : null;
+    shared = config.clustered() && kind.isShared();
+    formerOwnerFence = shared && kind != OriginKind.S3 ? new FormerOwnerFence(driver) : null;
     pager = new DirectoryPager(driver, env::nanos);
     probeTimeout = () -> liveConfig.probeTimeout(config.checkTimeout());
   }
@@ -132,6 +133,11 @@ public final class FileOrigin extends AbstractOrigin {
     if (hasDirectories()) {
       driver.flushDirectory(PathValidator.parent(directory));
     }
+  }
+
+  /// Returns whether another node can take this origin over while this one is paused.
+  public boolean isShared() {
+    return shared;
   }
 
   /// Returns whether the backend has real directories, and therefore possibly symbolic links.

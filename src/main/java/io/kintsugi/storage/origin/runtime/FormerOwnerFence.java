@@ -4,14 +4,15 @@ import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.driver.TempFileCleanup;
 import io.kintsugi.storage.driver.TempFileNames;
 import io.kintsugi.storage.driver.support.PathValidator;
 
-/// Keeps a former owner of a shared origin from publishing a file over a newer change.
+/// Keeps a former owner of a shared origin from replacing or removing a newer file.
 ///
 /// That node may have been paused between its lease check and its rename. Before this node first
-/// changes a directory, it therefore removes the temporary files of other processes there. The late
-/// rename then has nothing to rename.
+/// changes a directory, it therefore removes the temporary files and directories of other processes
+/// there. A late publication then has nothing to rename, and a late removal nowhere to rename to.
 final class FormerOwnerFence {
   private static final int MAX_DIRECTORIES = 10_000;
 
@@ -31,7 +32,7 @@ final class FormerOwnerFence {
     }
     try {
       for (var name : driver.list(directory, TempFileNames::isForeign)) {
-        driver.remove(directory.isEmpty() ? name : directory + "/" + name);
+        TempFileCleanup.remove(driver, directory.isEmpty() ? name : directory + "/" + name);
       }
       cleared.put(directory, true);
     } catch (DriverException e) {

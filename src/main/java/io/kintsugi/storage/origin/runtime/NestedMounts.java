@@ -8,12 +8,12 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.vertx.core.Future;
-import java.util.Collection;
 import java.util.List;
-import java.util.Set;
+import java.util.Map;
 
 /// Remembers the file systems that were mounted below the root of a file origin, so that the empty
-/// directory that one leaves behind is not taken for the deletion of its files.
+/// directory that one leaves behind, or another disk in its place, is not taken for the deletion of
+/// its files.
 ///
 /// The mount points are read from the catalog only while it is not fenced, because a lost or
 /// outdated one could lack some.
@@ -22,7 +22,10 @@ public final class NestedMounts {
   private final String originId;
   private final StorageDriver driver;
   private final boolean visible;
-  private volatile Set<String> recorded = Set.of();
+
+  /// The identity of each file system by its mount point; empty if unknown.
+  private volatile Map<String, String> recorded = Map.of();
+
   private boolean loaded;
 
   /// @param visible whether the origin is on this machine's file system, whose mounts can be seen
@@ -38,18 +41,36 @@ public final class NestedMounts {
     return loaded ? Future.succeededFuture() : findMissing();
   }
 
-  /// Records new mount points, and returns the recorded ones at which nothing is mounted.
+  /// Records new mount points, and returns the recorded ones whose file system is not there.
   public Future<List<String>> findMissing() {
     if (!visible) {
       return Future.succeededFuture(List.of());
     }
-    return env.compute(driver::listMountPoints)
+    return listMounted()
         .compose(mounted ->
-            (loaded && recorded.containsAll(mounted)
+            (loaded && mounted.entrySet().stream().allMatch(this::isRecorded)
                     ? Future.<Void>succeededFuture()
                     : record(mounted, false))
                 .map(_ ->
-                    recorded.stream().filter(path -> !mounted.contains(path)).sorted().toList()));
+                    recorded.keySet().stream()
+                        .filter(path -> isMissing(path, mounted))
+                        .sorted()
+                        .toList()));
+  }
+
+  private Future<Map<String, String>> listMounted() {
+    return env.compute(() -> driver.listMountPoints(_ -> true));
+  }
+
+  private boolean isRecorded(Map.Entry<String, String> mount) {
+    var known = recorded.get(mount.getKey());
+    return known != null && (!known.isEmpty() || mount.getValue().isEmpty());
+  }
+
+  private boolean isMissing(String mountPoint, Map<String, String> mounted) {
+    var known = recorded.getOrDefault(mountPoint, "");
+    var found = mounted.get(mountPoint);
+    return found == null || (!known.isEmpty() && !found.isEmpty() && !found.equals(known));
   }
 
   public boolean isEmpty() {
@@ -59,7 +80,7 @@ public final class NestedMounts {
   /// Accepts that the missing file systems are gone for good.
   Future<Void> forgetMissing() {
     return visible
-        ? env.compute(driver::listMountPoints).compose(mounted -> record(mounted, true))
+        ? listMounted().compose(mounted -> record(mounted, true))
         : Future.succeededFuture();
   }
 
@@ -70,13 +91,13 @@ public final class NestedMounts {
     }
   }
 
-  private Future<Void> record(Collection<String> paths, boolean forgetOthers) {
+  private Future<Void> record(Map<String, String> identities, boolean forgetOthers) {
     return env.bus()
         .request(
             CatalogTreeContract.RECORD_MOUNT_POINTS,
-            new RecordMountPoints(originId, List.copyOf(paths), forgetOthers))
+            new RecordMountPoints(originId, identities, forgetOthers))
         .map(all -> {
-          recorded = Set.copyOf(all.paths());
+          recorded = all.identities();
           loaded = true;
           return null;
         });
@@ -84,9 +105,9 @@ public final class NestedMounts {
 
   /// Fails with UNAVAILABLE if the path belongs to a file system that is no longer mounted. Blocks.
   void requireMounted(String path) throws DriverException {
-    for (var mountPoint : recorded) {
+    for (var mountPoint : recorded.keySet()) {
       if ((path + "/").startsWith(mountPoint + "/")
-          && !driver.listMountPoints().contains(mountPoint)) {
+          && isMissing(mountPoint, driver.listMountPoints(mountPoint::equals))) {
         throw toFailure(mountPoint);
       }
     }
@@ -94,7 +115,7 @@ public final class NestedMounts {
 
   public KintsugiException toFailure(String mountPoint) {
     return KintsugiException.unavailable(
-        ("The disk at %s on origin %s is no longer mounted. Mount it, or run 'kintsugi origins"
+        ("The disk at %s on origin %s is no longer mounted, or another is in its place. Mount it, or run 'kintsugi origins"
                 + " replace %s' if it is gone for good")
             .formatted(mountPoint, originId, originId),
         FailureReason.DIRECTORY_MISSING);

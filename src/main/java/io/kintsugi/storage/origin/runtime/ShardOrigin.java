@@ -27,6 +27,7 @@ import io.kintsugi.storage.origin.io.DeviceScheduler;
 import io.kintsugi.storage.origin.io.DriverErrorMapper;
 import io.kintsugi.storage.origin.io.IoStream;
 import io.kintsugi.storage.origin.io.IoTask;
+import io.kintsugi.storage.origin.marker.FirstUseCheck;
 import io.kintsugi.storage.origin.marker.OriginInitializer;
 import io.kintsugi.storage.origin.marker.OriginInitializer.Ownership;
 import io.kintsugi.storage.origin.marker.OriginKeyState;
@@ -120,6 +121,7 @@ public final class ShardOrigin extends AbstractOrigin {
       OriginConfig.LiveConfig liveConfig,
       StorageDriver driver,
       KeyRing keys,
+      FirstUseCheck firstUseCheck,
       Function<String, DeviceScheduler> schedulers,
       Consumer<OriginState> listener) {
     super(context, env, config, liveConfig, driver, listener);
@@ -128,7 +130,8 @@ public final class ShardOrigin extends AbstractOrigin {
     backgroundQueue = new BackgroundIoQueue(env, ioExecutor);
     keyState = new OriginKeyState(keys, driver, liveConfig.encryptsAtRest());
     initializer =
-        new OriginInitializer(env, config, liveConfig, keys, keyState, driver, probeExecutor);
+        new OriginInitializer(
+            env, config, liveConfig, keys, keyState, driver, probeExecutor, firstUseCheck);
     flusher = new ShardFlusher(this);
     throttle = new BackgroundThrottle(env, traffic);
     var flatListing = driver.flatListing();

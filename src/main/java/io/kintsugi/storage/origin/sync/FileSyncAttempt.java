@@ -222,6 +222,7 @@ final class FileSyncAttempt {
               }
               inheritance.apply(origin, file);
               setModifiedTime(file);
+              FileStat.expectTarget(origin, file, base.fingerprint());
               file.publish();
               origin.driver().flushDirectory(PathValidator.parent(request.path()));
               return true;

@@ -14,7 +14,9 @@ import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.contract.origin.OriginFileWriteContract;
+import io.kintsugi.contract.origin.OriginFileWriteContract.ExpectedFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.RemoveFile;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRefusal;
 import io.kintsugi.contract.tree.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.tree.CatalogTreeContract.SaveFileRecord;
@@ -38,6 +40,7 @@ import io.kintsugi.storage.tree.lookup.FileLocator;
 import io.kintsugi.storage.tree.lookup.FileReplica;
 import io.kintsugi.storage.tree.lookup.OriginRejections;
 import io.kintsugi.storage.tree.registry.FileOriginStateCache;
+import io.kintsugi.storage.tree.registry.TreeRegistry;
 import io.vertx.core.Future;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -68,6 +71,7 @@ public final class TreeFileWriter {
   private static final int SERVER_ERROR_STATUS = 500;
 
   private final LeaseTerm env;
+  private final TreeRegistry registry;
   private final FileOriginStateCache origins;
   private final FileLocator locator;
   private final WriteIntentClient intents;
@@ -81,6 +85,7 @@ public final class TreeFileWriter {
 
   public TreeFileWriter(
       LeaseTerm env,
+      TreeRegistry registry,
       FileOriginStateCache origins,
       FileLocator locator,
       WriteIntentClient intents,
@@ -89,6 +94,7 @@ public final class TreeFileWriter {
       TransferMemoryLimiter memoryLimiter,
       UploadReceiver.Staging staging) {
     this.env = env;
+    this.registry = registry;
     this.origins = origins;
     this.locator = locator;
     this.intents = intents;
@@ -150,8 +156,17 @@ public final class TreeFileWriter {
                   request.key(),
                   replicaSet.replicas().stream().map(FileReplica::source).toList(),
                   replicaSet.unreachable())
+              .compose(counterpart -> withOriginal(counterpart, request))
               .map(counterpart -> new Stager(tree, request, guard, replicaSet, counterpart));
         });
+  }
+
+  private Future<PathAttributes> withOriginal(PathAttributes counterpart, PutEntry request) {
+    var original = request.original();
+    return original == null
+        ? Future.succeededFuture(counterpart)
+        : CounterpartAttributes.loadOriginal(env, registry, locator, original)
+            .map(found -> new PathAttributes(counterpart.levels(), found.levels()));
   }
 
   public Future<Entry> update(Tree tree, UpdateEntry request) {
@@ -412,7 +427,7 @@ public final class TreeFileWriter {
       for (var staged : stagedReplicas) {
         attempts.add(
             guard
-                .observe(staged.originId(), staged.publish(null))
+                .observe(staged.originId(), staged.publish(precondition(staged, replicaSet)))
                 .onSuccess(fingerprint -> {
                   publishedFingerprints.put(staged, fingerprint);
                   CrashPoint.TREE_PUBLISHED.hit();
@@ -420,6 +435,22 @@ public final class TreeFileWriter {
                 .onFailure(cause -> recordFailure(staged, KintsugiException.from(cause))));
       }
       return Future.join(attempts).transform(_ -> commitOrRollBack(intent, replicaSet));
+    }
+
+    /// An object store has no staged file that a later owner could take away, so only the file that
+    /// was seen here may be replaced.
+    private @Nullable ExpectedFile precondition(
+        StagedReplica staged, FileLocator.ReplicaSet replicaSet) {
+      var state = origins.state(staged.originId());
+      if (!env.bus().isClustered() || state == null || state.kind() != OriginKind.S3) {
+        return null;
+      }
+      return new ExpectedFile(
+          replicaSet.replicas().stream()
+              .filter(copy -> copy.source().equals(staged.source()))
+              .map(FileReplica::fingerprint)
+              .findFirst()
+              .orElse(null));
     }
 
     private void recordFailure(StagedReplica staged, KintsugiException failure) {

@@ -25,7 +25,7 @@ const CONNECTION_FIELDS = {
     { name: 'user', label: 'User', required: true },
     password,
     { name: 'workgroup', label: 'Workgroup' },
-    { name: 'encrypt', label: 'Encryption in transit', options: [['', 'If the server requires it'], ['true', 'Always']], flag: true },
+    { name: 'encrypt', label: 'Encryption in transit', options: [['', 'If the server offers it'], ['true', 'Always']], flag: true },
   ],
   sftp: [
     { name: 'host', label: 'Host', placeholder: 'backup.example.com', required: true },

@@ -15,9 +15,11 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterAll;
@@ -38,20 +40,25 @@ class HostileSmbServerIT {
   private static final int HUGE = Integer.MAX_VALUE - 1;
 
   @TempDir static Path directory;
-  private static SambaServer server;
+  private static SambaServer plainServer;
+  private static SambaServer encryptingServer;
+  private volatile SambaServer server = plainServer;
 
   private ServerSocket proxy;
   private volatile Consumer<ByteBuffer> tamper = _ -> {};
 
   @BeforeAll
   static void startSamba() throws Exception {
-    server = SambaServer.start(directory);
-    Files.writeString(server.data().resolve("x"), "true");
+    plainServer = SambaServer.start(directory.resolve("plain"), "server smb encrypt = off");
+    encryptingServer = SambaServer.start(directory.resolve("encrypting"));
+    Files.writeString(plainServer.data().resolve("x"), "true");
+    Files.writeString(encryptingServer.data().resolve("x"), "true");
   }
 
   @AfterAll
   static void stopSamba() {
-    server.close();
+    plainServer.close();
+    encryptingServer.close();
   }
 
   @BeforeEach
@@ -93,6 +100,7 @@ class HostileSmbServerIT {
   }
 
   private SmbDriver driver(boolean encrypt) {
+    server = encrypt ? encryptingServer : plainServer;
     return new SmbDriver(
         new SmbSettings(
             "127.0.0.1",
@@ -102,7 +110,7 @@ class HostileSmbServerIT {
             SshServer.USER,
             null,
             new Secret(SambaServer.PASSWORD),
-            encrypt,
+            /* requireEncryption= */ false,
             ConnectionPoolSettings.DEFAULT.withTimeout(Duration.ofSeconds(15))));
   }
 
@@ -119,6 +127,20 @@ class HostileSmbServerIT {
 
   private static void assertFails(ThrowingCallable call, String reason) {
     assertThatThrownBy(call).isInstanceOf(DriverException.class).hasMessageContaining(reason);
+  }
+
+  @Test
+  void trafficIsEncryptedWheneverTheServerCan() throws Exception {
+    for (boolean serverEncrypts : new boolean[] {true, false}) {
+      var seen = new CopyOnWriteArrayList<String>();
+      tamper = packet -> seen.add(new String(packet.array(), StandardCharsets.ISO_8859_1));
+      try (var driver = driver(serverEncrypts)) {
+        assertThat(driver.readSmall("x", 4)).asString().isEqualTo("true");
+        assertThat(seen.stream().noneMatch(packet -> packet.endsWith("true")))
+            .isEqualTo(serverEncrypts);
+        assertThat(driver.limitations().isEmpty()).isEqualTo(serverEncrypts);
+      }
+    }
   }
 
   @Test

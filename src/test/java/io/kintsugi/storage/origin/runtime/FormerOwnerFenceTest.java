@@ -18,6 +18,8 @@ class FormerOwnerFenceTest {
     var directory = Files.createDirectory(root.resolve("docs"));
     Files.writeString(directory.resolve("other"), "kept");
     Files.writeString(directory.resolve(".kintsugi-paused.part"), "older");
+    var removal = Files.createDirectory(directory.resolve(".kintsugi-removal.part"));
+    Files.writeString(removal.resolve("removed-draft"), "deleted");
     try (var driver = new LocalDriver(root);
         var own = driver.createReplacing("docs/report", 1)) {
       own.write(ByteBuffer.allocate(1));
