@@ -388,11 +388,17 @@ components:
         expires_at: {type: [string, "null"], format: date-time}
         expired: {type: boolean}
         state: {$ref: "#/components/schemas/CredentialState"}
+        user_policies: {$ref: "#/components/schemas/UserPolicies"}
         last_used_at: {type: [string, "null"], format: date-time, description: "In a list: when it was last accepted, to within a minute"}
         created_by: {type: string, description: "The credential or import that created it, in a list and if known"}
         obtained: {$ref: "#/components/schemas/ObtainedCredentials"}
       required: [id, user, description, permissions, grants, created_at, expires_at, expired]
       additionalProperties: false
+
+    UserPolicies:
+      type: array
+      description: The access policies of the user and of the user's enabled groups, which apply besides the grants
+      items: {type: string}
 
     CredentialState:
       type: string
@@ -441,6 +447,7 @@ components:
         expires_at: {type: [string, "null"], format: date-time}
         expired: {type: boolean}
         state: {$ref: "#/components/schemas/CredentialState"}
+        user_policies: {$ref: "#/components/schemas/UserPolicies"}
         last_used_at: {type: [string, "null"], format: date-time, description: "In a list: when it was last accepted, to within a minute"}
         created_by: {type: string, description: "The credential or import that created it, in a list and if known"}
         obtained: {$ref: "#/components/schemas/ObtainedCredentials"}
@@ -506,7 +513,7 @@ components:
         credential: {type: string, description: "A token id, access key, configured or loopback; empty if unknown"}
         protocol: {type: string}
         client: {type: string, description: "The caller's address; for failed logins also an IPv6 network, or others"}
-        action: {type: string, description: "The operation id, an S3 or STS action such as deleteBucket, or failedLogin"}
+        action: {type: string, description: "The operation id or a finer name such as disableUser, an S3 or STS action such as deleteBucket, or failedLogin"}
         target: {type: string, description: "For failed logins: reason, attempts, protocol and last time. A summary starts with calls="}
         outcome:
           type: [string, "null"]

@@ -36,6 +36,7 @@ paths:
     delete:
       operationId: removeGroup
       summary: Remove a group; its members lose its policies and permissions
+      x-risks: [wider-access]
       tags: [access]
       x-permission: admin
       responses:

@@ -41,7 +41,8 @@ public final class ConfigReloader {
   private static final Duration CERTIFICATE_CHECK_INTERVAL = Duration.ofSeconds(30);
 
   /// The verticles besides `origin` that have reloadable settings.
-  private static final List<String> VERTICLES = List.of("access", "s3", "catalog", "cache", "tree");
+  private static final List<String> VERTICLES =
+      List.of("access", "s3", "rest", "catalog", "cache", "tree");
 
   private final KintsugiNode node;
   private final Supplier<NodeConfig> source;
@@ -186,6 +187,7 @@ public final class ConfigReloader {
     LoggingConfigurator.apply(next.node(), next.logFormat(), next.logLevels());
     node.setConfig(next);
     VERTICLES.forEach(verticle -> node.reconfigure(verticle, next).await());
+    node.applySetup(next).await();
   }
 
   /// Replaces the self-signed certificate whenever it has expired or the clock has left its period.

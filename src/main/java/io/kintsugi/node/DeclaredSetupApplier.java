@@ -8,6 +8,8 @@ import io.kintsugi.contract.access.AccessContract.AuditEntry;
 import io.kintsugi.contract.access.IdentityContract;
 import io.kintsugi.contract.access.IdentityContract.DeclareUsers;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.FindUserReference;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
@@ -19,9 +21,12 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.core.UntrustedText;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -31,7 +36,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/// Creates the buckets, users and keys that the configuration declares, once per start.
+/// Creates the buckets, users and keys that the configuration declares, and revokes the users and
+/// keys that have left it, at each start and reload.
 ///
 /// Every step can be repeated, so a crash or another node that does the same does no harm. A fenced
 /// catalog or an absent database must not stop the node, whose API an operator needs to end that.
@@ -48,57 +54,98 @@ final class DeclaredSetupApplier {
       Set.of(FailureCode.INVALID_REQUEST, FailureCode.NOT_FOUND, FailureCode.CONFLICT);
 
   private final RuntimeEnvironment env;
-  private final DeclaredSetup setup;
+  private final boolean clustered;
   private final Consumer<@Nullable String> reportProblem;
-  private final Promise<Void> mayProceed = Promise.promise();
   private volatile String lastProblem = "";
+  private volatile @Nullable DeclaredSetup applied;
+  private volatile @Nullable Job latest;
+
+  /// One set-up, which is tried until it succeeds or a reload replaces it.
+  ///
+  /// @param silent whether there is nothing to apply, unless a rebuild brings back declared users
+  private record Job(DeclaredSetup setup, Promise<Void> mayProceed, boolean silent) {}
 
   /// @param reportProblem receives why the set-up is not applied yet, and null once it is
   DeclaredSetupApplier(
-      RuntimeEnvironment env, DeclaredSetup setup, Consumer<@Nullable String> reportProblem) {
+      RuntimeEnvironment env, boolean clustered, Consumer<@Nullable String> reportProblem) {
     this.env = env;
-    this.setup = setup;
+    this.clustered = clustered;
     this.reportProblem = reportProblem;
   }
 
   /// Completes when the set-up has been applied, or has to wait. Fails with [StartupException] if
   /// it is refused before that.
-  Future<Void> start() {
-    reportProblem.accept("the declared set-up has not been applied yet");
-    env.after(MAX_START_DELAY, mayProceed::tryComplete);
-    attempt(0);
-    return mayProceed.future();
+  Future<Void> start(DeclaredSetup setup) {
+    if (!setup.isEmpty()) {
+      reportProblem.accept("the declared set-up has not been applied yet");
+      return run(setup, false);
+    }
+    return env.bus()
+        .request(
+            IdentityContract.FIND_DECLARATIONS.at(env.node()),
+            new IdentityContract.FindDeclarations())
+        .map(IdentityContract.Declarations::exist)
+        .otherwise(false)
+        .compose(exist -> run(setup, !exist));
   }
 
-  private void attempt(int retries) {
+  /// Like [#start].
+  Future<Void> reload(DeclaredSetup setup) {
+    var job = latest;
+    return job != null && job.setup().equals(setup) && (job.silent() || setup.equals(applied))
+        ? Future.succeededFuture()
+        : run(setup, false);
+  }
+
+  private Future<Void> run(DeclaredSetup setup, boolean silent) {
+    var job = new Job(setup, Promise.promise(), silent);
+    latest = job;
+    if (silent) {
+      job.mayProceed().complete();
+    } else {
+      env.after(MAX_START_DELAY, job.mayProceed()::tryComplete);
+    }
+    attempt(job, 0);
+    return job.mayProceed().future();
+  }
+
+  private void attempt(Job job, int retries) {
+    if (!job.equals(latest)) {
+      return;
+    }
     env.bus()
         .request(
             CatalogJournalContract.GET_JOURNAL_STATE, new CatalogJournalContract.GetJournalState())
         .compose(state -> {
           if (state.fence().isUnfenced()) {
-            return SequentialFutures.forEach(setup.buckets(), this::applyBucket)
-                .compose(_ -> applyUsers());
+            return SequentialFutures.forEach(job.setup().buckets(), this::applyBucket)
+                .compose(
+                    _ -> job.equals(latest) ? applyUsers(job.setup()) : Future.succeededFuture());
           }
           var code = state.fence().code();
           if (code != FenceCode.CHECKING) {
-            mayProceed.tryComplete();
+            job.mayProceed().tryComplete();
           }
           throw KintsugiException.unavailable("the catalog is " + code);
         })
         .onSuccess(_ -> {
-          reportProblem.accept(null);
-          mayProceed.tryComplete();
+          if (job.equals(latest) && !job.silent()) {
+            applied = job.setup();
+            lastProblem = "";
+            reportProblem.accept(null);
+          }
+          job.mayProceed().tryComplete();
         })
-        .onFailure(cause -> onFailure(KintsugiException.from(cause), retries));
+        .onFailure(cause -> onFailure(job, KintsugiException.from(cause), retries));
   }
 
-  private void onFailure(KintsugiException failure, int retries) {
+  private void onFailure(Job job, KintsugiException failure, int retries) {
     var problem = FAILURE_PREFIX + failure.text();
     boolean refused = REFUSALS.contains(failure.code());
-    if (refused && mayProceed.tryFail(new StartupException(problem))) {
+    if (refused && job.mayProceed().tryFail(new StartupException(problem))) {
       return;
     }
-    if (mayProceed.future().isComplete() && !problem.equals(lastProblem)) {
+    if (!job.silent() && job.mayProceed().future().isComplete() && !problem.equals(lastProblem)) {
       lastProblem = problem;
       reportProblem.accept(problem);
       LOG.atLevel(refused ? Level.ERROR : Level.WARN)
@@ -106,15 +153,41 @@ final class DeclaredSetupApplier {
     }
     env.after(
         RetryPolicy.exponentialDelay(FIRST_RETRY_DELAY, retries, MAX_RETRY_DELAY),
-        () -> attempt(retries + 1));
+        () -> attempt(job, retries + 1));
   }
 
-  private Future<Void> applyUsers() {
-    return setup.users().isEmpty()
-        ? Future.succeededFuture()
-        : env.bus()
-            .request(IdentityContract.DECLARE_USERS.at(env.node()), new DeclareUsers(setup.users()))
-            .mapEmpty();
+  /// A removed user is created again only if the new one inherits nothing through the name.
+  private Future<Void> applyUsers(DeclaredSetup setup) {
+    var unreferenced = new ArrayList<String>();
+    return declare(setup, List.of())
+        .compose(result ->
+            SequentialFutures.forEach(
+                result.removedNames(),
+                name ->
+                    env.bus()
+                        .request(
+                            CatalogAttributeContract.FIND_USER_REFERENCE,
+                            new FindUserReference(name))
+                        .onSuccess(found -> {
+                          if (found.place() == null) {
+                            unreferenced.add(name);
+                          } else {
+                            LOG.warn(
+                                "Declared user stays removed while its name gives rights; change that, or choose another name user={} namedBy=\"{}\"",
+                                name,
+                                UntrustedText.printable(found.place()));
+                          }
+                        })))
+        .compose(_ ->
+            unreferenced.isEmpty()
+                ? Future.succeededFuture()
+                : declare(setup, unreferenced).mapEmpty());
+  }
+
+  private Future<IdentityContract.DeclaredUsers> declare(
+      DeclaredSetup setup, List<String> unreferenced) {
+    var request = new DeclareUsers(setup.users(), clustered, unreferenced);
+    return env.bus().request(IdentityContract.DECLARE_USERS.at(env.node()), request);
   }
 
   /// A tree of the same name counts as the bucket, but cannot have versions or soft delete.

@@ -86,6 +86,7 @@ public final class KintsugiNode {
   private volatile NodeConfig config;
   private volatile @Nullable DatabaseSupervisor supervisor;
   private volatile @Nullable KeyRingKeeper keyRing;
+  private volatile @Nullable DeclaredSetupApplier setupApplier;
 
   /// Starts Vert.x and joins the cluster, if there is one.
   private KintsugiNode(
@@ -259,10 +260,13 @@ public final class KintsugiNode {
       key.checkOrigins(bus());
     } else if (name.equals("journal") && !factory.offline()) {
       tlsIdentity.start(certificate::replace);
-    } else if (name.equals("access") && !config.setup().isEmpty()) {
+    } else if (name.equals("access") && deployer.isRunning(name) && !factory.offline()) {
       var env = VertxEnvironment.of(vertx, factory.process());
-      var applier = new DeclaredSetupApplier(env, config.setup(), reporter::recordSetupProblem);
-      StartupPrerequisites.runUnlessCancelled(() -> applier.start().await(), cancelled);
+      var applier =
+          new DeclaredSetupApplier(env, config.cluster() != null, reporter::recordSetupProblem);
+      setupApplier = applier;
+      StartupPrerequisites.runUnlessCancelled(
+          () -> applier.start(config.setup()).await(), cancelled);
     }
   }
 
@@ -390,6 +394,12 @@ public final class KintsugiNode {
   /// Reloads a verticle's settings, after waiting for a replacement of the database to end.
   synchronized Future<?> reconfigure(String verticle, NodeConfig reloaded) {
     return deployer.reload(verticle, reloaded);
+  }
+
+  /// Completes when the declared buckets and users have been applied, or have to wait.
+  Future<Void> applySetup(NodeConfig reloaded) {
+    var applier = setupApplier;
+    return applier == null ? Future.succeededFuture() : applier.reload(reloaded.setup());
   }
 
   /// Lets the reloads that clients request proceed. Those from during the start have waited.

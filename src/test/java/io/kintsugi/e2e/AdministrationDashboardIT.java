@@ -168,7 +168,9 @@ class AdministrationDashboardIT extends DashboardFixture {
     browser.awaitText("#audit tbody", "Put object ACL\npayroll/%3Cimg%20src");
     browser.awaitText("#audit tbody", "Put object legal hold\npayroll/a%20name%3Db%0A");
 
+    admin("PATCH", "/api/v1/users/backup-operator", "{\"add_policies\": [\"readonly\"]}");
     open("keys");
+    browser.awaitText("#keys", "All buckets: full control\nThe user's policies: readonly");
     clickInRow(id, "Actions");
     assertThat(press(Keys.ARROW_UP)).isEqualTo("Revoke");
     assertThat(press(Keys.ESCAPE)).isEqualTo("Actions for " + id);
@@ -178,6 +180,9 @@ class AdministrationDashboardIT extends DashboardFixture {
     await().until(() -> ("Actions for " + id).equals(press(Keys.SHIFT)));
     assertThat(find("keys", "access_key", id).getString("state")).isEqualTo("disabled");
     browser.assertAccessible();
+    open("audit");
+    browser.awaitText("#audit tbody", "Disable S3 key\n" + id);
+    browser.awaitText("#audit tbody", "Change user rights\nbackup-operator");
   }
 
   @Test

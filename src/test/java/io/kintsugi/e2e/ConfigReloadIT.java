@@ -83,6 +83,10 @@ class ConfigReloadIT {
           per_origin_thresholds = { local = 4 }
           [origin_access]
           allowed_roots = ["/mnt/none"]
+          [[users]]
+          name = "app"
+          policies = ["readonly"]
+          keys = [{secret_key = "app-secret"}]
           """;
 
       Files.createDirectories(directory.resolve("used/photos"));
@@ -111,9 +115,14 @@ class ConfigReloadIT {
       assertThat(rest.get("/api/v1/buckets/after").toString()).contains("LeastLoaded");
       s3.put("after", "key", CONTENT);
       assertThat(s3.get("before", "key")).isEqualTo(CONTENT);
+      assertThat(rest.get("/api/v1/keys").toString()).contains("\"declared\":true", "\"active\"");
 
       writeConfig(origins("a", "b", "c", "d", "e"));
       awaitLogged(node, "Configuration reloaded", 2);
+      assertThat(logged(node, "No longer declared").getFirst().getString("target"))
+          .isEqualTo("accessKey=app user=app");
+      assertThat(rest.get("/api/v1/keys").toString())
+          .contains("\"declared\":false", "\"state\":\"disabled\"");
       assertThat(rest.get("/api/v1/gc").path("grace_ms").asLong()).isEqualTo(300_000);
       assertThat(s3.get("after", "key")).isEqualTo(CONTENT);
       rest.awaitFullRedundancy();

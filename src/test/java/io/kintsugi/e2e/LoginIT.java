@@ -169,6 +169,62 @@ class LoginIT {
         .hasSize(1);
     await().untilAsserted(() -> assertThat(auditLog()).contains("reason=wrong-password"));
     assertThat(auditLog()).doesNotContain("made-up");
+    awaitDisabledLogins("disabled", "password:disabled");
+  }
+
+  private void awaitDisabledLogins(String user, String... credentials) {
+    var query = "audit?kind=failed-logins&search=reason%3Ddisabled&user=" + user;
+    await()
+        .untilAsserted(() ->
+            assertThat(client.admin("GET", query, null).getJsonArray("entries"))
+                .extracting(entry -> ((JsonObject) entry).getString("credential"))
+                .contains(credentials));
+  }
+
+  @Test
+  void disabledUserIsNamedInTheAuditLogAndEnablingRevivesNoLinkOrTemporaryKey() throws Exception {
+    client.admin("POST", "users", JsonObject.of("name", "away"));
+    var parent = client.createKey("away");
+    var temporary = client.assumeRole(parent);
+    var token =
+        client.admin(
+            "POST",
+            "tokens",
+            JsonObject.of("user", "away", "grants", JsonObject.of("shared", "read")));
+    var bearer = "Bearer " + token.getString("token");
+    client.admin("PUT", "buckets/shared/content?key=away", new JsonObject());
+    var link =
+        client
+            .call(
+                "POST",
+                "/api/v1/buckets/shared/share?key=away",
+                JsonObject.of("expires_in", "1h"),
+                "Authorization",
+                bearer)
+            .data()
+            .getString("path");
+
+    client.admin(
+        "PATCH",
+        "users/away",
+        JsonObject.of("disabled", true, "add_policies", List.of("readonly")));
+    awaitEnded(temporary);
+    var refused =
+        await()
+            .until(
+                () -> client.call("GET", "/api/v1/session", null, "Authorization", bearer),
+                it -> it.status() == 401);
+    assertThat(refused.response().body()).doesNotContain("disabled", "away");
+    awaitDisabledLogins("away", parent.accessKeyId(), token.getString("id"));
+
+    client.admin("PATCH", "users/away", JsonObject.of("disabled", false));
+    assertThat(client.call("GET", "/api/v1/session", null, "Authorization", bearer).status())
+        .isEqualTo(200);
+    assertThat(client.tryKey(temporary)).isEqualTo("InvalidToken");
+    assertThat(client.call("GET", link, null).status()).isEqualTo(403);
+    assertThat(client.admin("GET", "audit?search=users/away", null).getJsonArray("entries"))
+        .extracting(entry -> ((JsonObject) entry).getString("action"))
+        .containsSubsequence("enableUser", "changeUserRights", "disableUser");
   }
 
   @Test
@@ -260,6 +316,20 @@ class LoginIT {
     await().until(() -> client.call("GET", link, null).status(), status -> status == 403);
     awaitEnded(session);
     awaitEnded(key);
+
+    // A later group of that name is another one.
+    client.admin("POST", "groups", JsonObject.of("name", "viewers", "policies", List.of("shared")));
+    assertThat(client.statusOf(session)).isEqualTo(401);
+    assertThat(client.tryKey(key)).isEqualTo("InvalidToken");
+    assertThat(
+            client.tryKey(
+                client.assumeRoleWithWebIdentity(provider.issueToken("admin", "viewers"))))
+        .isEqualTo("OK");
+
+    client.admin("PATCH", "groups/viewers", JsonObject.of("disabled", true));
+    assertThat(client.assumeRoleWithWebIdentity(provider.issueToken("admin", "viewers")))
+        .contains("AccessDenied");
+    awaitDisabledLogins("oidc:admin", "oidc:admin");
   }
 
   @Test

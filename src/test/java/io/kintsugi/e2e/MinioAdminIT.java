@@ -257,6 +257,8 @@ class MinioAdminIT {
     mc(
         "mc admin policy detach s uploads --group staff; mc admin group remove s staff Bob; mc admin group remove s staff");
     assertThat(mc("mc admin group list s")).doesNotContain("staff");
+    assertThat(cli("system audit"))
+        .contains("disableUser", "enableUser", "disableGroup", "changeGroupRights", "removeGroup");
   }
 
   @Test
@@ -271,6 +273,25 @@ class MinioAdminIT {
 
       assertThat(refusal(ROOT, "mc admin user add s carol carol-secret-key"))
           .contains("the ACL of object shared");
+
+      mc("mc admin user add s uma uma-secret-key");
+      root.client().createMultipartUpload(r -> r.bucket("public").key("open").grantRead("id=uma"));
+      mc("mc admin user remove s uma");
+      assertThat(refusal(ROOT, "mc admin user add s uma uma-secret-key")).contains("open upload");
+
+      var policy =
+          """
+          {"Statement": [{"Effect": "Allow", "Principal": {"AWS": "vera"}, "Action": "s3:GetObject",
+                          "Resource": "arn:aws:s3:::former/*"}]}
+          """;
+      root.createBucket("former");
+      cli("buckets set former --soft-delete 7d");
+      mc("mc admin user add s vera vera-secret-key");
+      root.client().putBucketPolicy(r -> r.bucket("former").policy(policy));
+      root.put("former", "k", new byte[1]);
+      mc("mc rb --force s/former; mc admin user remove s vera");
+      assertThat(refusal(ROOT, "mc admin user add s vera vera-secret-key"))
+          .contains("deleted bucket former");
     }
   }
 
@@ -294,6 +315,8 @@ class MinioAdminIT {
         .contains("nightly", "embedded", "rooted");
     mc("mc admin user svcacct disable s logger");
     awaitUpload("logger", "uploads/logs/a", false);
+    assertThat(cli("system audit")).contains("disableS3Key");
+    assertThat(cli("keys list --user app")).containsPattern("logger .* uploads\\S* +disabled");
     assertThat(mc("mc admin user svcacct remove s logger; mc admin user svcacct list s app"))
         .doesNotContain("| no-expiry");
     assertThat(refusal("rooted", "mc admin user add s mallory mallory-secret-key"))

@@ -164,8 +164,8 @@ class MinioCutOverIT {
             .contains(
                 "finished",
                 "tags or locks of 1",
-                "key leaked: It is not as in MinIO. It works only here",
-                "has created here: app, leaked, rooted",
+                "key leaked: It was removed there, and does not work here",
+                "has created here: app, rooted",
                 "were last looked for",
                 "user app: It gains s3:GetObject on open/*")
             .doesNotContain("were not looked for", "loses", "root user", "on public");

@@ -44,6 +44,8 @@ class MessageCompatibilityTest {
       List.of(
           "DatabaseReplacer$State",
           "BrowserSessionCodec$Content",
+          "IamFollowPlan$SourceState",
+          "NodeDeclarations$Content",
           "Notification",
           "PolicyDocuments$StoredHealPolicy",
           "PolicyDocuments$StoredObjectLock",

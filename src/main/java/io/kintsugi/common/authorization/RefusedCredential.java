@@ -4,7 +4,8 @@ import io.kintsugi.core.KintsugiException;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Tells the request trace why a stored credential does not work. Its client must not learn that.
+/// Tells the request trace and the audit log that a credential, or what it depends on, is disabled.
+/// Its client must not learn that.
 public record RefusedCredential(String user, String id, String state) {
   /// The detail of a failure in which it crosses the bus.
   public static final String DETAIL = "refused_credential";

@@ -144,7 +144,7 @@ public record NodeConfig(
         s3Protocol,
         oidc,
         postgresUri,
-        setup,
+        next.setup,
         paths.origins,
         next.originAccess,
         next.pool,

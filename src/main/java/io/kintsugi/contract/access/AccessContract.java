@@ -391,7 +391,15 @@ public final class AccessContract {
     FENCED
   }
 
-  public record CredentialStatus(CredentialState state, @Nullable Instant lastUsed) {}
+  /// The present state of a credential.
+  ///
+  /// @param userPolicies those of its user and the user's enabled groups, which apply to it too
+  public record CredentialStatus(
+      CredentialState state, @Nullable Instant lastUsed, List<String> userPolicies) {
+    public CredentialStatus {
+      userPolicies = List.copyOf(userPolicies);
+    }
+  }
 
   public record CredentialStatuses(Map<String, CredentialStatus> byId) {}
 

@@ -17,6 +17,29 @@ public final class IamImportContract {
       new RpcMethod<>(
           "access.call.import-iam.v1", ImportIam.class, IamImportReport.class, TIMEOUT_MILLIS);
 
+  /// Takes from the users and keys of a source what they have lost there, in one transaction. Adds
+  /// no right. Can be repeated, and fails like [#IMPORT_IAM].
+  public static final RpcMethod<FollowIam, FollowedIam> FOLLOW_IAM =
+      new RpcMethod<>(
+          "access.call.follow-iam.v1", FollowIam.class, FollowedIam.class, TIMEOUT_MILLIS);
+
+  /// The complete archive that a source has just sent.
+  ///
+  /// @param source the credential id with which it creates keys
+  public record FollowIam(String archive, String source, boolean firstPass) {
+    @Override
+    public String toString() {
+      return "FollowIam[" + source + "]";
+    }
+  }
+
+  /// Describes each change in a sentence.
+  public record FollowedIam(List<String> changes) {
+    public FollowedIam {
+      changes = List.copyOf(changes);
+    }
+  }
+
   /// An archive to import.
   ///
   /// @param archive the ZIP file in Base64

@@ -4,7 +4,7 @@ import io.kintsugi.contract.access.AccessContract.ChosenKey;
 import io.kintsugi.contract.access.AccessContract.Creator;
 import io.kintsugi.contract.access.AccessContract.Credential;
 import io.kintsugi.contract.access.AccessContract.User;
-import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
@@ -43,7 +43,7 @@ public final class IdentityContract {
   public static final RpcMethod<ListGroups, GroupList> LIST_GROUPS =
       new RpcMethod<>("access.call.list-groups.v1", ListGroups.class, GroupList.class);
 
-  /// Also ends all memberships.
+  /// Also ends all memberships. Is refused for a risk if that would lift a Deny.
   public static final RpcMethod<RemoveGroup, Group> REMOVE_GROUP =
       new RpcMethod<>("access.call.remove-group.v1", RemoveGroup.class, Group.class);
 
@@ -64,14 +64,37 @@ public final class IdentityContract {
   public static final RpcMethod<PutKeyUser, UserIdentity> PUT_KEY_USER =
       new RpcMethod<>("access.call.put-key-user.v1", PutKeyUser.class, UserIdentity.class);
 
-  /// Creates or updates the users and keys of a node's configuration, in one transaction. Fails
+  /// Applies the changes to the users and keys of a node's configuration, in one transaction. Fails
   /// with CONFLICT if one of them would take over another. Addressed to that node.
-  public static final RpcMethod<DeclareUsers, EmptyResponse> DECLARE_USERS =
-      new RpcMethod<>("access.call.declare-users.v1", DeclareUsers.class, EmptyResponse.class);
+  public static final RpcMethod<DeclareUsers, DeclaredUsers> DECLARE_USERS =
+      new RpcMethod<>("access.call.declare-users.v1", DeclareUsers.class, DeclaredUsers.class);
 
-  public record DeclareUsers(List<DeclaredUser> users) {
+  /// Tells whether the store has anything that an empty declaration could revoke. Addressed to a
+  /// node, and works while the catalog is fenced.
+  public static final RpcMethod<FindDeclarations, Declarations> FIND_DECLARATIONS =
+      new RpcMethod<>(
+          "access.call.find-declarations.v1", FindDeclarations.class, Declarations.class);
+
+  public record FindDeclarations() {}
+
+  public record Declarations(boolean exist) {}
+
+  /// All users and keys of a node's configuration.
+  ///
+  /// @param clustered whether other nodes can have declarations too
+  /// @param unreferencedNames those of removed users that nothing refers to any longer
+  public record DeclareUsers(
+      List<DeclaredUser> users, boolean clustered, List<String> unreferencedNames) {
     public DeclareUsers {
       users = List.copyOf(users);
+      unreferencedNames = List.copyOf(unreferencedNames);
+    }
+  }
+
+  /// Names the declared users that were removed, and have not been created again.
+  public record DeclaredUsers(List<String> removedNames) {
+    public DeclaredUsers {
+      removedNames = List.copyOf(removedNames);
     }
   }
 
@@ -79,6 +102,10 @@ public final class IdentityContract {
     public DeclaredUser {
       policies = List.copyOf(policies);
       keys = List.copyOf(keys);
+    }
+
+    public boolean hasKey(String accessKey) {
+      return keys.stream().anyMatch(key -> key.accessKey().equals(accessKey));
     }
   }
 
@@ -178,7 +205,11 @@ public final class IdentityContract {
     }
   }
 
-  public record RemoveGroup(String name) {}
+  public record RemoveGroup(String name, AcceptedRisks accepted) {
+    public RemoveGroup(String name) {
+      this(name, AcceptedRisks.NONE);
+    }
+  }
 
   /// A null field keeps its value.
   public record ChangeUser(

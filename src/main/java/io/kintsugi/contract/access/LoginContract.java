@@ -160,9 +160,20 @@ public final class LoginContract {
   ///
   /// @param user a name in [Principal#EXTERNAL_NAME_SYNTAX]
   /// @param groups the local groups to which the claims were mapped
-  public record ExternalIdentity(String issuer, String subject, String user, List<String> groups) {
+  /// @param revocationStamp that of the latest revocation at the sign-in, which tells those groups
+  ///   from later ones of the same name
+  public record ExternalIdentity(
+      String issuer,
+      String subject,
+      String user,
+      List<String> groups,
+      @Nullable Long revocationStamp) {
     public ExternalIdentity {
       groups = List.copyOf(groups);
+    }
+
+    public ExternalIdentity(String issuer, String subject, String user, List<String> groups) {
+      this(issuer, subject, user, groups, null);
     }
   }
 

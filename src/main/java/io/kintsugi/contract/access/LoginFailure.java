@@ -8,9 +8,11 @@ public enum LoginFailure implements LabeledEnum {
   UNKNOWN,
   /// The access key exists, but the signature is not that of its secret.
   WRONG_SIGNATURE,
-  /// The user has a password, but it is another one or the user is disabled.
+  /// The user has a password, but it is another one.
   WRONG_PASSWORD,
   /// The credential exists, but has expired or does not cover the request, like an old presigned
   /// URL.
-  REFUSED
+  REFUSED,
+  /// The credential, its user or the groups of an external identity are disabled.
+  DISABLED
 }

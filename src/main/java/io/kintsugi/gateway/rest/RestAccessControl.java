@@ -24,6 +24,7 @@ import io.kintsugi.gateway.rest.support.RetentionGuard;
 import io.kintsugi.gateway.web.RequestClient;
 import io.kintsugi.gateway.web.auth.AuditRecorder;
 import io.kintsugi.gateway.web.auth.HttpConditionValues;
+import io.kintsugi.gateway.web.auth.IdentityAuditActions;
 import io.kintsugi.gateway.web.auth.RateLimitClass;
 import io.kintsugi.gateway.web.auth.TokenAuthenticator;
 import io.kintsugi.gateway.web.document.BucketDocumentLoader;
@@ -36,6 +37,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /// Authenticates and authorizes calls of API operations, over REST or gRPC, and audits the
 /// administrative changes among them.
@@ -224,7 +226,10 @@ public final class RestAccessControl {
   }
 
   Future<RestResponse> runAudited(
-      RoutingContext context, ApiOperation operation, Supplier<Future<RestResponse>> handler) {
+      RoutingContext context,
+      ApiOperation operation,
+      RestRequest request,
+      Supplier<Future<RestResponse>> handler) {
     var query = context.queryParams();
     boolean bypass = Boolean.parseBoolean(query.get("bypass_governance"));
     if (OBJECT_LOCK_OPERATIONS.contains(operation.id())
@@ -241,20 +246,39 @@ public final class RestAccessControl {
     var caller = callerOf(context);
     var risks = String.join(",", query.getAll(OpenApiDocument.ACCEPT_RISK));
     var target = caller.target() + (risks.isEmpty() ? "" : " accept_risk=" + risks);
-    return runAudited(new Caller(caller.principal(), caller.client(), target), operation, handler);
+    return record(
+        new Caller(caller.principal(), caller.client(), target),
+        actionsOf(operation, request),
+        handler);
+  }
+
+  private static List<String> actionsOf(ApiOperation operation, RestRequest request) {
+    if (!operation.id().matches("change(User|Group|S3Key)")) {
+      return List.of(operation.id());
+    }
+    return request.body(body ->
+        IdentityAuditActions.of(
+            operation.id(),
+            body.flag("disabled"),
+            body.has("permissions")
+                || Stream.of("policies", "groups", "members")
+                    .flatMap(name -> Stream.of("add_" + name, "remove_" + name))
+                    .anyMatch(field -> !body.textsOrEmpty(field).isEmpty())));
   }
 
   /// Runs a handler, with an audit entry if the operation is an administrative change.
   public Future<RestResponse> runAudited(
       Caller caller, ApiOperation operation, Supplier<Future<RestResponse>> handler) {
-    if (!isAudited(operation)) {
-      return handler.get();
-    }
+    return isAudited(operation) ? record(caller, List.of(operation.id()), handler) : handler.get();
+  }
+
+  private Future<RestResponse> record(
+      Caller caller, List<String> actions, Supplier<Future<RestResponse>> handler) {
     var target = new StringBuilder(caller.target());
-    return audit.record(
+    return audit.recordEach(
         caller.principal(),
         caller.client(),
-        operation.id(),
+        actions,
         target::toString,
         () ->
             handler

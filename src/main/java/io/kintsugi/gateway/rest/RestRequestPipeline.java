@@ -383,6 +383,7 @@ final class RestRequestPipeline {
                       return accessControl.runAudited(
                           context,
                           operation,
+                          request,
                           () ->
                               ready.compose(_ -> accessControl.invoke(operation, route, request)));
                     })

@@ -169,7 +169,8 @@ public final class RestVerticle extends FeatureVerticle<RestVerticle.Settings> {
     routes.addAll(new ClusterResource(env.bus()).routes());
     routes.addAll(new CatalogResource(env).routes());
     routes.addAll(
-        new AccessResource(env, settings().declaredUsers(), settings().declaredKeys()).routes());
+        new AccessResource(env, () -> settings().declaredUsers(), () -> settings().declaredKeys())
+            .routes());
     routes.addAll(s3Endpoint().routes());
     routes.addAll(new IdentityResource(env.bus()).routes());
     routes.addAll(new BackupResource(env.bus()).routes());

@@ -40,6 +40,7 @@ import io.vertx.core.Promise;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Migrates the `access` schema and registers the [AccessContract] handlers.
@@ -109,10 +110,11 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
     var index = new CredentialIndex(env, credentials);
     var hostTokens =
         new HostTokenResolver(vertx, env.clock(), new HostTokenFiles(settings().dataDir()));
-    var resolver =
-        new CredentialResolver(credentials, identities, index, issuer, fencedAccess, hostTokens);
-    resolver.setConfiguredTokens(settings().adminToken(), settings().adminLogin());
     var revocations = new TemporaryKeyRevocations(env, db);
+    var resolver =
+        new CredentialResolver(
+            credentials, identities, index, issuer, fencedAccess, hostTokens, revocations);
+    resolver.setConfiguredTokens(settings().adminToken(), settings().adminLogin());
 
     var sessionCodec = new BrowserSessionCodec(keys, env.clock());
     var passwords = new PasswordRepository(db, keys, issuer);
@@ -129,7 +131,11 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
         settings().oidc() == null ? null : new OidcClient(vertx, env, settings().oidc(), sealed);
     var logins =
         new LoginResolver(
-            passwords, identities, fencedAccess, oidc == null ? null : oidc.settings().issuer());
+            passwords,
+            identities,
+            fencedAccess,
+            revocations,
+            oidc == null ? null : oidc.settings().issuer());
     var sessions = new BrowserSessionHandler(bus, db, sessionCodec, resolver, logins);
     var failedLogins =
         new FailedLoginMonitor(env, ProcessMeters.registry(vertx), audit::recordFailedLogins);
@@ -142,9 +148,7 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
         .compose(_ -> {
           bus.handle(AccessContract.FIND_TOKEN, resolver::findToken);
           bus.handle(AccessContract.COUNT_TOKEN_REQUEST, rateLimiter::count);
-          bus.handle(
-              AccessContract.OPEN_BROWSER_SESSION,
-              request -> Future.succeededFuture(sessionCodec.issue(request)));
+          bus.handle(AccessContract.OPEN_BROWSER_SESSION, sessions::open);
           bus.handle(AccessContract.FIND_BROWSER_SESSION, sessions::find);
           bus.handle(AccessContract.END_BROWSER_SESSION, sessions::end);
           var shareLinks = new ShareLinkHandler(sealed, sessionCodec, resolver, logins);
@@ -157,7 +161,7 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
               new PasswordHandler(
                   vertx, env, passwords, lineage, users, logins, sessionCodec, resolver),
               new ExternalLoginHandler(oidc, db, logins, sessionCodec),
-              new TemporaryKeyCodec(sealed, issuer, revocations, fencedAccess));
+              new TemporaryKeyCodec(sealed, issuer, revocations, identities, fencedAccess));
           bus.handle(
               LoginContract.REVOKE_TEMPORARY_KEYS, journal.journaled(handler::revokeTemporaryKeys));
           bus.handle(AccessContract.CREATE_USER, journal.journaled(users::create));
@@ -199,6 +203,8 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
                       : journal
                           .write(() -> importer.run(request))
                           .eventually(index::refreshAllNodes));
+          bus.handle(
+              IamImportContract.FOLLOW_IAM, new IamFollower(vertx, env, db, issuer, lineage)::run);
           var putUser = journal.journaled(handler.announced(keyWriter::putUser));
           bus.handle(
               IdentityContract.PUT_KEY_USER,
@@ -206,7 +212,10 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
           bus.handle(
               IdentityContract.REPLACE_KEY,
               journal.journaled(handler.announced(keyWriter::replace)));
-          var declared = new DeclaredUserWriter(db, issuer, lineage);
+          var declared = new DeclaredUserWriter(db, keys, issuer, lineage, env.node());
+          bus.handle(
+              IdentityContract.FIND_DECLARATIONS.at(env.node()),
+              _ -> declared.hasDeclarations().map(IdentityContract.Declarations::new));
           bus.handle(
               IdentityContract.DECLARE_USERS.at(env.node()),
               request -> declare(request, declared, journal, index, env));
@@ -279,7 +288,7 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
   }
 
   /// A start that changes nothing does not wait for the journal.
-  private static Future<EmptyResponse> declare(
+  private static Future<IdentityContract.DeclaredUsers> declare(
       DeclareUsers request,
       DeclaredUserWriter writer,
       JournaledWriter journal,
@@ -288,21 +297,23 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
     return journal
         .requireUnfenced()
         .compose(_ -> writer.apply(request))
-        .compose(changes -> {
-          if (changes.isEmpty()) {
-            return index.refresh();
+        .compose(result -> {
+          var response = new IdentityContract.DeclaredUsers(result.removedUsers());
+          if (result.changes().isEmpty()) {
+            return index.refresh().map(response);
           }
           env.bus().publish(AccessContract.CREDENTIALS_CHANGED, new CredentialsChanged());
-          for (var change : changes) {
-            var entry = AuditEntry.local(env.clock().instant(), env.node(), "declareUser", change);
+          for (var change : result.changes()) {
+            var entry =
+                AuditEntry.local(
+                    env.clock().instant(), env.node(), change.action(), change.target());
             env.bus().request(AccessContract.RECORD_AUDIT_ENTRY, entry);
           }
-          return index.refreshAllNodes().compose(_ -> journal.awaitJournal()).mapEmpty();
-        })
-        .map(new EmptyResponse());
+          return index.refreshAllNodes().compose(_ -> journal.awaitJournal()).map(response);
+        });
   }
 
-  private static void handleIdentities(
+  private void handleIdentities(
       MessageBus bus,
       JournaledWriter journal,
       AccessRequestHandler handler,
@@ -322,9 +333,12 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
     bus.handle(
         IdentityContract.CHANGE_GROUP,
         journal.journaled(handler.announced(identities::changeGroup)));
+    var oidc = settings().oidc();
+    var mappedGroups = oidc == null ? List.<String>of() : List.copyOf(oidc.groups().values());
     bus.handle(
         IdentityContract.REMOVE_GROUP,
-        journal.journaled(handler.announced(identities::removeGroup)));
+        journal.journaled(
+            handler.announced(request -> identities.removeGroup(request, mappedGroups))));
     bus.handle(
         IdentityContract.SET_KEY_DISABLED,
         journal.journaled(handler.announced(keyWriter::setDisabled)));

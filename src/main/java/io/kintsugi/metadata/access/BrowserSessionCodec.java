@@ -25,7 +25,13 @@ final class BrowserSessionCodec {
   private static final String PURPOSE = "browser-session/";
 
   /// With a subject the hash is empty.
-  record Content(String tokenSha256, Instant expires, @Nullable LoginSubject subject) {}
+  ///
+  /// @param revocationStamp that of the latest revocation when a token opened the session
+  record Content(
+      String tokenSha256,
+      Instant expires,
+      @Nullable LoginSubject subject,
+      @Nullable Long revocationStamp) {}
 
   private final KeyRing keys;
   private final InstantSource clock;
@@ -35,18 +41,22 @@ final class BrowserSessionCodec {
     this.clock = clock;
   }
 
-  BrowserSession issue(OpenBrowserSession request) {
-    return issue(request.sessionId(), request.tokenSha256(), null);
+  BrowserSession issue(OpenBrowserSession request, long revocationStamp) {
+    return issue(request.sessionId(), request.tokenSha256(), null, revocationStamp);
   }
 
   BrowserSession issue(String sessionId, LoginSubject subject) {
-    return issue(sessionId, "", subject);
+    return issue(sessionId, "", subject, null);
   }
 
   private BrowserSession issue(
-      String sessionId, String tokenSha256, @Nullable LoginSubject subject) {
+      String sessionId,
+      String tokenSha256,
+      @Nullable LoginSubject subject,
+      @Nullable Long revocationStamp) {
     var content =
-        JsonCodec.encode(new Content(tokenSha256, clock.instant().plus(LIFETIME), subject));
+        JsonCodec.encode(
+            new Content(tokenSha256, clock.instant().plus(LIFETIME), subject, revocationStamp));
     return new BrowserSession(
         SecretCipher.wrap(keys, PURPOSE + sessionId, content), LIFETIME.toSeconds());
   }

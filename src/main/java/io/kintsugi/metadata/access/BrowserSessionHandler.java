@@ -3,9 +3,11 @@ package io.kintsugi.metadata.access;
 import io.kintsugi.common.journal.JournaledWriter;
 import io.kintsugi.common.sql.FeatureDatabase;
 import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.BrowserSession;
 import io.kintsugi.contract.access.AccessContract.BrowserSessionRef;
 import io.kintsugi.contract.access.AccessContract.CredentialsChanged;
 import io.kintsugi.contract.access.AccessContract.FindToken;
+import io.kintsugi.contract.access.AccessContract.OpenBrowserSession;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
@@ -47,6 +49,12 @@ final class BrowserSessionHandler {
     this.logins = logins;
   }
 
+  Future<BrowserSession> open(OpenBrowserSession request) {
+    return resolver
+        .stampFor(new FindToken(request.tokenSha256()))
+        .map(stamp -> codec.issue(request, stamp));
+  }
+
   Future<Principal> find(BrowserSessionRef session) {
     var content = codec.open(session);
     var subject = content.subject();
@@ -64,7 +72,9 @@ final class BrowserSessionHandler {
       if (hasEnded) {
         throw ended();
       }
-      return subject == null ? resolver.findToken(token) : logins.find(subject);
+      return subject == null
+          ? resolver.findOpener(token, content.revocationStamp())
+          : logins.find(subject);
     });
   }
 

@@ -24,9 +24,9 @@ import org.slf4j.LoggerFactory;
 /// Records with which credential another one was obtained, and follows that on a revocation.
 ///
 /// A key whose secret is a password takes with it what that secret gave: the password ends, and the
-/// keys that its user made are disabled. What an administrator's credential has created stays in
-/// use and is only listed, since ending it would turn each rotation into an outage. A row holds its
-/// whole chain, so removing a link hides nothing.
+/// keys and tokens that its user made for themselves are disabled. What an administrator's
+/// credential has created stays in use and is only listed, since ending it would turn each rotation
+/// into an outage. A row holds its whole chain, so removing a link hides nothing.
 record CredentialLineage(
     FeatureDatabase db,
     PasswordRepository passwords,
@@ -148,7 +148,19 @@ record CredentialLineage(
         })
         // Temporary keys must not return if the key gets the same secret again.
         .compose(_ -> revocations.revoke(tx, key.id()))
+        // The source of an import does not know the next secret.
+        .compose(_ -> tx.query("UPDATE credential SET import_source = '' WHERE id = $1", key.id()))
         .compose(_ -> disableOwnKeys(tx, key));
+  }
+
+  /// Like [#endSecret], for a secret that the source of an import has replaced. The new one becomes
+  /// the user's password only if the old one was.
+  Future<?> replaceSecretOfSource(IdentityTransaction tx, Credential key) {
+    return tx.query(
+            "SELECT FROM user_password WHERE user_name = $1 AND access_key = $2",
+            key.user(),
+            key.id())
+        .compose(chosen -> endSecret(tx, key, chosen.size() == 0));
   }
 
   /// Returns whether the password of the key's user is its secret, or was chosen with that.
@@ -158,17 +170,17 @@ record CredentialLineage(
         .map(found -> found.filter(row -> key.id().equals(row.accessKey())).isPresent());
   }
 
-  /// Disables the keys that a user has made after signing in with this one.
+  /// Disables the keys and tokens that a user has made after signing in with this one.
   static Future<?> disableOwnKeys(IdentityTransaction tx, Credential key) {
     return tx.query(
-            "UPDATE credential SET disabled = true WHERE user_name = $2 AND kind = 's3-key' AND NOT disabled"
+            "UPDATE credential SET disabled = true WHERE user_name = $2 AND NOT disabled"
                 + " AND id <> $1 AND lineage @> ARRAY[$1, 'password:' || $2] RETURNING id",
             key.id(),
             key.user())
         .onSuccess(rows ->
             rows.forEach(row ->
                 LOG.warn(
-                    "Disabling a key that was made with a revoked secret; enable it if you trust it accessKey={} obtainedWith={}",
+                    "Disabling a credential that was made with a revoked secret; enable or replace it if you trust it id={} obtainedWith={}",
                     row.getString(0),
                     key.id())));
   }

@@ -1,5 +1,7 @@
 package io.kintsugi.metadata.access;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.kintsugi.common.authorization.RefusedCredential;
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.contract.access.AccessContract.FindS3Key;
@@ -35,6 +37,7 @@ final class CredentialResolver {
   private final CredentialIssuer issuer;
   private final FencedAccess fencedAccess;
   private final HostTokenResolver hostTokens;
+  private final TemporaryKeyRevocations revocations;
   private final KeyedSerialExecutor copies = new KeyedSerialExecutor();
   private Optional<StoredCredential> initialToken = Optional.empty();
   private List<String> configuredTokenHashes = List.of();
@@ -47,7 +50,9 @@ final class CredentialResolver {
       CredentialIndex index,
       CredentialIssuer issuer,
       FencedAccess fencedAccess,
-      HostTokenResolver hostTokens) {
+      HostTokenResolver hostTokens,
+      TemporaryKeyRevocations revocations) {
+    this.revocations = revocations;
     this.repository = repository;
     this.identities = identities;
     this.index = index;
@@ -126,6 +131,31 @@ final class CredentialResolver {
                     host.isPresent()
                         ? Future.succeededFuture(host.get())
                         : Future.failedFuture(cause)));
+  }
+
+  /// Returns what a new session or share link of this token must hold for [#findOpener]. The
+  /// built-in user cannot be disabled, and must be able to sign in while the database is down.
+  Future<Long> stampFor(FindToken token) {
+    return findToken(token)
+        .compose(principal ->
+            principal.user().equals(Principal.ADMIN_USER)
+                ? Future.succeededFuture(0L)
+                : revocations.latestStamp());
+  }
+
+  /// Like [#findToken] for a session or share link, which stays ended when its user is enabled
+  /// again.
+  Future<Principal> findOpener(FindToken token, @Nullable Long stamp) {
+    return findToken(token)
+        .compose(principal ->
+            principal.user().equals(Principal.ADMIN_USER)
+                ? Future.succeededFuture(principal)
+                : revocations
+                    .hasEndedLogin(principal.user(), requireNonNullElse(stamp, 0L))
+                    .compose(ended ->
+                        ended
+                            ? Future.failedFuture(BrowserSessionHandler.ended())
+                            : Future.succeededFuture(principal)));
   }
 
   Future<S3Key> findS3Key(FindS3Key request) {

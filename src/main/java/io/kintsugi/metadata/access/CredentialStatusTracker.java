@@ -32,7 +32,10 @@ record CredentialStatusTracker(
     boolean fenced = fence.mayBeOutdated();
     return db.query(
             """
-            SELECT %s, used, i.disabled IS TRUE AS user_disabled FROM credential c
+            SELECT %s, used, i.disabled IS TRUE AS user_disabled,
+                   ARRAY(SELECT unnest(i.policies) UNION SELECT unnest(g.policies) FROM identity_group g
+                          WHERE g.name = ANY (i.groups) AND NOT g.disabled ORDER BY 1) AS user_policies
+              FROM credential c
               LEFT JOIN credential_use u ON u.id = c.id AND used >= created
               LEFT JOIN identity_user i ON name = user_name WHERE c.id = ANY($1)
             """
@@ -47,7 +50,10 @@ record CredentialStatusTracker(
       var used = row.getOffsetDateTime("used");
       statuses.put(
           row.getString("id"),
-          new CredentialStatus(stateOf(row, fenced), used == null ? null : used.toInstant()));
+          new CredentialStatus(
+              stateOf(row, fenced),
+              used == null ? null : used.toInstant(),
+              IdentityRepository.names(row, "user_policies")));
     }
     return new CredentialStatuses(statuses);
   }

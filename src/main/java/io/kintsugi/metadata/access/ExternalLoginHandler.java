@@ -77,15 +77,17 @@ final class ExternalLoginHandler {
 
   private Future<Admitted> admit(ExternalIdentity claimed) {
     return lookups.submit(() ->
-        keepExistingGroups(claimed)
+        logins
+            .revocations()
+            .latestStamp()
+            .compose(stamp -> keepExistingGroups(claimed, stamp))
             .compose(identity ->
                 logins
-                    .findExternal(identity)
-                    .map(found ->
-                        new Admitted(identity, found.orElseThrow(() -> noGroup(claimed))))));
+                    .requireExternal(identity, () -> noGroup(claimed))
+                    .map(found -> new Admitted(identity, found))));
   }
 
-  private Future<ExternalIdentity> keepExistingGroups(ExternalIdentity claimed) {
+  private Future<ExternalIdentity> keepExistingGroups(ExternalIdentity claimed, long stamp) {
     var names = claimed.groups().stream().filter(AccessSyntax::isGroupOrPolicyName);
     return db.query(
             "SELECT name FROM identity_group WHERE name = ANY($1) ORDER BY name",
@@ -96,7 +98,8 @@ final class ExternalLoginHandler {
             throw KintsugiException.forbidden(
                 claimed.user() + " has too many groups. Map fewer of them in [oidc.groups].");
           }
-          return new ExternalIdentity(claimed.issuer(), claimed.subject(), claimed.user(), groups);
+          return new ExternalIdentity(
+              claimed.issuer(), claimed.subject(), claimed.user(), groups, stamp);
         });
   }
 

@@ -59,7 +59,7 @@ final class IamImportPlan {
   private static final String CONFIRM = " If you trust it, add it with `kintsugi import iam`.";
 
   /// Ends the planning of one item.
-  private static final class Skipped extends RuntimeException {
+  static final class Skipped extends RuntimeException {
     private static final long serialVersionUID = 1;
 
     Skipped(String reason) {
@@ -84,7 +84,7 @@ final class IamImportPlan {
 
   private final Map<String, MinioPolicyTranslator.Translation> translations = new HashMap<>();
   private final Map<String, Set<String>> policiesByUser = new HashMap<>();
-  private final Map<String, List<String>> memberships = new HashMap<>();
+  private final Map<String, List<String>> memberships;
   private final MinioIamArchive archive;
   private final IdentitySnapshot existing;
   private final CredentialIssuer issuer;
@@ -95,6 +95,7 @@ final class IamImportPlan {
   private final NavigableSet<String> otherBuckets = new TreeSet<>();
   private final Set<String> policiesForOtherBuckets = new HashSet<>();
   private final Set<String> keysOfSource = new TreeSet<>();
+  private final Set<String> endedKeysOfSource = new TreeSet<>();
 
   /// Blocks for as long as the translation of all policies takes.
   IamImportPlan(
@@ -117,8 +118,8 @@ final class IamImportPlan {
       existing
           .credentials()
           .forEach((id, key) -> {
-            if (source.equals(key.credential().createdBy()) && worksHere(id)) {
-              keysOfSource.add(id);
+            if (source.equals(key.credential().createdBy())) {
+              (worksHere(id) ? keysOfSource : endedKeysOfSource).add(id);
             }
           });
     }
@@ -126,7 +127,7 @@ final class IamImportPlan {
       policyNames.put(name, name);
       translations.put(name, new MinioPolicyTranslator.Translation(document, List.of()));
     });
-    archive.groups().forEach(this::addMemberships);
+    memberships = archive.groupsByMember();
     planAll(IamItemKind.POLICY, archive.policies(), this::planPolicy);
     translations.forEach((name, policy) -> {
       if (MinioPolicyTranslator.mayAllowIn(policy.document(), otherBuckets)) {
@@ -158,6 +159,11 @@ final class IamImportPlan {
             onlyHere);
       }
     }
+    var ended = List.of("It was removed there, and does not work here.");
+    endedKeysOfSource.stream()
+        .filter(
+            id -> !archive.users().containsKey(id) && !archive.serviceAccounts().containsKey(id))
+        .forEach(id -> report(IamItemKind.KEY, id, IamItemOutcome.UNCHANGED, ended));
     if (!request.dryRun()) {
       keysOfSource.addAll(newKeys.keySet());
     }
@@ -199,15 +205,6 @@ final class IamImportPlan {
     return SequentialFutures.forEach(steps, Supplier::get);
   }
 
-  private void addMemberships(String group, JsonNode source) {
-    var members = source.path("members");
-    if (!members.isArray() && !members.isNull() && !members.isMissingNode()) {
-      throw MinioIamArchive.invalid("the members of a group are not a list");
-    }
-    members.forEach(
-        member -> memberships.computeIfAbsent(member.asText(), _ -> new ArrayList<>()).add(group));
-  }
-
   private void planAll(IamItemKind kind, Map<String, JsonNode> sources, Step step) {
     sources.forEach((name, source) -> {
       var notes = new ArrayList<String>();
@@ -216,7 +213,7 @@ final class IamImportPlan {
       } catch (Skipped e) {
         var stays =
             (kind == IamItemKind.USER || kind == IamItemKind.KEY) && worksHere(name)
-                ? " Its key works here with its present rights, whatever has changed in MinIO."
+                ? " Its key works here, with the rights that it has here."
                 : "";
         report(kind, name, IamItemOutcome.SKIPPED, List.of(e.getMessage() + stays));
       }
@@ -289,9 +286,13 @@ final class IamImportPlan {
   }
 
   private static String toName(String source) {
-    var name = source.replaceAll("[^A-Za-z0-9._@+=-]", "-");
+    var name = replaceInvalidCharacters(source);
     require(AccessSyntax.isGroupOrPolicyName(name), "Its name is not valid here.");
     return name;
+  }
+
+  static String replaceInvalidCharacters(String name) {
+    return name.replaceAll("[^A-Za-z0-9._@+=-]", "-");
   }
 
   private static void noteRenaming(String sourceName, String name, List<String> notes) {
@@ -301,7 +302,7 @@ final class IamImportPlan {
   }
 
   /// An unknown state counts as disabled.
-  private static boolean isEnabled(JsonNode source) {
+  static boolean isEnabled(JsonNode source) {
     var status = source.path("status").asText();
     return status.equals("enabled") || status.equals("on");
   }
@@ -449,7 +450,7 @@ final class IamImportPlan {
   }
 
   /// An absent or entirely empty policy means that the account has the rights of its parent.
-  private static @Nullable String narrowingPolicy(JsonNode source, List<String> notes) {
+  static @Nullable String narrowingPolicy(JsonNode source, List<String> notes) {
     var policy = source.path("sessionPolicy");
     if (policy.isMissingNode() || policy.isNull()) {
       require(
@@ -466,7 +467,7 @@ final class IamImportPlan {
   }
 
   /// MinIO writes the start of 1970, or of the year 1, for an account that does not expire.
-  private static @Nullable Instant expiry(JsonNode value) {
+  static @Nullable Instant expiry(JsonNode value) {
     if (value.isMissingNode() || value.isNull()) {
       return null;
     }
@@ -487,16 +488,11 @@ final class IamImportPlan {
       @Nullable Instant expires,
       @Nullable String policy,
       boolean disabled) {
-    var description =
-        Stream.of(source.path("name").asText(""), source.path("description").asText(""))
-            .filter(text -> !text.isEmpty())
-            .collect(Collectors.joining(": "));
-    description = description.substring(0, Math.min(description.length(), MAX_DESCRIPTION_LENGTH));
     var request =
         new CreateCredential(
             CredentialKind.S3_KEY,
             user,
-            description.isEmpty() ? "Imported from MinIO" : printable(description),
+            descriptionOf(source),
             null,
             grants,
             expires,
@@ -508,6 +504,16 @@ final class IamImportPlan {
     } catch (KintsugiException e) {
       throw new Skipped("Its key is not valid here: " + e.text());
     }
+  }
+
+  static String descriptionOf(JsonNode source) {
+    var text =
+        Stream.of(source.path("name").asText(""), source.path("description").asText(""))
+            .filter(part -> !part.isEmpty())
+            .collect(Collectors.joining(": "));
+    return text.isEmpty()
+        ? "Imported from MinIO"
+        : printable(text.substring(0, Math.min(text.length(), MAX_DESCRIPTION_LENGTH)));
   }
 
   private boolean exists(IssuedCredential key) {

@@ -3,6 +3,7 @@ package io.kintsugi.metadata.access;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.authorization.BucketPolicyParser;
+import io.kintsugi.common.authorization.RefusedCredential;
 import io.kintsugi.common.sql.FeatureDatabase;
 import io.kintsugi.contract.access.IdentityContract.AccessPolicyList;
 import io.kintsugi.contract.access.IdentityContract.AccessPolicyRef;
@@ -14,8 +15,11 @@ import io.kintsugi.contract.access.IdentityContract.NameChanges;
 import io.kintsugi.contract.access.IdentityContract.NamedPolicy;
 import io.kintsugi.contract.access.IdentityContract.PutAccessPolicy;
 import io.kintsugi.contract.access.IdentityContract.RemoveGroup;
+import io.kintsugi.contract.access.LoginContract.ExternalIdentity;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.access.UserIdentity;
+import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
@@ -23,7 +27,9 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /// Stores groups and access policies, and resolves the rights that they give to a user.
 record IdentityRepository(FeatureDatabase db, SiteReachResolver reach) {
@@ -116,6 +122,43 @@ record IdentityRepository(FeatureDatabase db, SiteReachResolver reach) {
     return db.query(SELECT_RIGHTS, user, IdentityTransaction.toArray(furtherGroups))
         .map(rows -> rows.iterator().next())
         .compose(row -> reach.confine(toRights(row), SharingState.read(row), key));
+  }
+
+  /// Fails with `failure`. Tells the audit log and the trace if the user or the key is disabled.
+  ///
+  /// @param credentialId what the caller has presented
+  /// @param accessKey the key that this depends on; null for the one that the user is named after
+  <T> Future<T> refuse(
+      KintsugiException failure, String user, String credentialId, @Nullable String accessKey) {
+    return db.query(
+            """
+            SELECT 'The user is disabled.' FROM identity_user WHERE name = $1 AND disabled
+            UNION ALL
+            SELECT 'The key is disabled.' FROM credential WHERE user_name = $1 AND disabled
+               AND coalesce(id = $2, translate(lower(id), '+~', '--') = $1)
+            """,
+            user,
+            accessKey)
+        .transform(
+            found -> Future.failedFuture(explain(failure, user, credentialId, found.result())));
+  }
+
+  /// Like [#refuse], for an identity whose groups may be disabled.
+  <T> Future<T> refuseExternal(KintsugiException failure, ExternalIdentity identity) {
+    return db.query(
+            "SELECT 'The group ' || name || ' is disabled.' FROM identity_group WHERE name = ANY ($1) AND disabled",
+            (Object) IdentityTransaction.toArray(identity.groups()))
+        .transform(found ->
+            Future.failedFuture(
+                explain(failure, identity.user(), identity.user(), found.result())));
+  }
+
+  private static KintsugiException explain(
+      KintsugiException failure, String user, String credentialId, @Nullable RowSet<Row> states) {
+    return states == null || states.size() == 0
+        ? failure
+        : new RefusedCredential(user, credentialId, states.iterator().next().getString(0))
+            .attachTo(failure);
   }
 
   private static UserRights toRights(Row row) {
@@ -262,18 +305,60 @@ record IdentityRepository(FeatureDatabase db, SiteReachResolver reach) {
         .map(rows -> new GroupList(rows.stream().map(IdentityRepository::toGroup).toList()));
   }
 
-  Future<Group> removeGroup(RemoveGroup request) {
+  /// @param mappedGroups those that the identity provider can give
+  Future<Group> removeGroup(RemoveGroup request, Collection<String> mappedGroups) {
     var name = AccessValidator.requireGroupOrPolicyName("name", request.name());
     return IdentityTransaction.run(
         db,
         tx ->
             getGroup(tx, name)
                 .compose(group ->
-                    tx.query(
-                            "UPDATE identity_user SET groups = array_remove(groups, $1) WHERE $1 = ANY (groups)",
-                            name)
+                    requireNoLiftedDeny(tx, group, mappedGroups.contains(name), request.accepted())
+                        .compose(_ ->
+                            tx.query(
+                                "UPDATE identity_user SET groups = array_remove(groups, $1) WHERE $1 = ANY (groups)",
+                                name))
                         .compose(_ -> remove(tx, "group", name))
                         .map(group)));
+  }
+
+  /// A missing policy denies everything. A member who also has the policy in another way keeps it.
+  private static Future<?> requireNoLiftedDeny(
+      IdentityTransaction tx, Group group, boolean mapped, AcceptedRisks accepted) {
+    return tx.query(
+            """
+            SELECT p.name, document, (
+                     SELECT count(*) FROM identity_user u
+                      WHERE $1 = ANY (u.groups) AND p.name <> ALL (u.policies) AND NOT EXISTS (
+                        SELECT FROM identity_group g
+                         WHERE g.name = ANY (u.groups) AND g.name <> $1 AND p.name = ANY (g.policies))
+                   ) AS members
+              FROM unnest($2::text[]) p (name) LEFT JOIN identity_policy USING (name) ORDER BY 1
+            """,
+            group.name(),
+            IdentityTransaction.toArray(group.policies()))
+        .map(rows -> {
+          for (var row : rows) {
+            var policy = row.getString("name");
+            var document =
+                requireNonNullElse(
+                    row.getString("document"),
+                    BuiltInPolicies.DOCUMENTS.getOrDefault(policy, BuiltInPolicies.DENY_ALL));
+            long members = row.getLong("members");
+            if ((mapped || members > 0)
+                && BucketPolicyParser.keepDenyStatements(document).isPresent()) {
+              accepted.require(
+                  Risk.WIDER_ACCESS,
+                  "Cannot remove group %s: what its policy %s denies would no longer be denied to %d of its members%s. Attach that policy to them first, or disable the group, which keeps its Deny statements."
+                      .formatted(
+                          group.name(),
+                          policy,
+                          members,
+                          mapped ? " and to those from the identity provider" : ""));
+            }
+          }
+          return rows;
+        });
   }
 
   Future<UserIdentity> changeUser(ChangeUser request) {
@@ -304,6 +389,11 @@ record IdentityRepository(FeatureDatabase db, SiteReachResolver reach) {
                   request.policies().applyTo(current.policies()));
           var permissions = request.permissions();
           return tx.putIdentity(name, changed)
+              .compose(_ ->
+                  tx.query(
+                      "UPDATE app_user SET withdrawn = NULL WHERE name = $1 AND withdrawn AND $2",
+                      name,
+                      request.disabled() != null))
               .compose(_ ->
                   permissions == null
                       ? Future.succeededFuture()

@@ -112,20 +112,19 @@ final class KeyWriter {
   Future<Credential> setDisabled(SetKeyDisabled request) {
     return runInTurn(tx ->
         CredentialRepository.getForUpdate(tx, CredentialKind.S3_KEY, request.accessKey())
-            .compose(stored -> {
-              var key = stored.credential().withDisabled(request.disabled());
-              Future<?> ended =
-                  key.disabled()
-                      ? CredentialLineage.disableOwnKeys(tx, key)
-                      : Future.succeededFuture();
-              return ended
-                  .compose(_ ->
-                      tx.query(
-                          "UPDATE credential SET disabled = $2 WHERE id = $1",
-                          key.id(),
-                          key.disabled()))
-                  .map(key);
-            }));
+            .map(stored -> stored.credential().withDisabled(request.disabled()))
+            .compose(key -> setDisabled(tx, key, key.disabled()).map(key)));
+  }
+
+  /// A trigger ends the key's temporary keys and sessions, and a password that was chosen with it.
+  static Future<?> setDisabled(IdentityTransaction tx, Credential key, boolean disabled) {
+    Future<?> ended =
+        disabled ? CredentialLineage.disableOwnKeys(tx, key) : Future.succeededFuture();
+    return ended.compose(_ ->
+        tx.query(
+            "UPDATE credential SET disabled = $2, withdrawn = NULL WHERE id = $1",
+            key.id(),
+            disabled));
   }
 
   private Future<?> replaceSecret(

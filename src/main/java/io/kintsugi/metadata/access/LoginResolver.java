@@ -4,10 +4,12 @@ import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.contract.access.LoginContract.ExternalIdentity;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// Finds the current rights of those who signed in with a password or at the identity provider.
@@ -20,20 +22,34 @@ record LoginResolver(
     PasswordRepository passwords,
     IdentityRepository identities,
     FencedAccess fencedAccess,
+    TemporaryKeyRevocations revocations,
     @Nullable String issuer) {
   /// Fails with AUTH_ERROR if the password has changed or its user can no longer sign in.
   Future<Principal> find(LoginSubject subject) {
     var password = subject.password();
-    var found =
-        password == null
-            ? findExternal(requireNonNull(subject.identity()))
-            : passwords
-                .find(password.user())
-                .compose(current ->
-                    current.filter(stored -> stored.id().equals(password.id())).isPresent()
-                        ? findUser(password.user())
-                        : Future.succeededFuture(Optional.empty()));
-    return found.map(principal -> principal.orElseThrow(BrowserSessionHandler::ended));
+    if (password == null) {
+      return requireExternal(requireNonNull(subject.identity()), BrowserSessionHandler::ended);
+    }
+    return passwords
+        .find(password.user())
+        .compose(current ->
+            current.filter(stored -> stored.id().equals(password.id())).isPresent()
+                ? findUser(password.user())
+                : Future.succeededFuture(Optional.<Principal>empty()))
+        .compose(found ->
+            found.isPresent()
+                ? Future.succeededFuture(found.get())
+                : refuse(BrowserSessionHandler.ended(), password.user(), true));
+  }
+
+  /// Fails a login with a password, and tells the audit log if that is because something is
+  /// disabled.
+  ///
+  /// @param mayNeedKey whether the password may have depended on the key that the user is named
+  ///   after
+  <T> Future<T> refuse(KintsugiException failure, String user, boolean mayNeedKey) {
+    return identities.refuse(
+        failure, user, Principal.PASSWORD_ID_PREFIX + user, mayNeedKey ? null : "");
   }
 
   /// Returns nothing if the user is disabled or does not exist.
@@ -46,24 +62,26 @@ record LoginResolver(
                 .map(_ -> toPrincipal(user, Principal.PASSWORD_ID_PREFIX + user, rights)));
   }
 
-  /// Returns nothing if the groups give no rights or the provider has been replaced.
-  Future<Optional<Principal>> findExternal(ExternalIdentity identity) {
+  /// Fails with `refusal` if the groups give no rights or the provider has been replaced.
+  Future<Principal> requireExternal(
+      ExternalIdentity identity, Supplier<KintsugiException> refusal) {
     if (!identity.issuer().equals(issuer)) {
-      return Future.succeededFuture(Optional.empty());
+      return Future.failedFuture(refusal.get());
     }
-    return identities
-        .rightsOf(identity.user(), identity.groups())
-        .map(rights ->
+    return revocations
+        .remainingGroups(identity)
+        .compose(groups -> identities.rightsOf(identity.user(), groups))
+        .compose(rights ->
             rights.permissions().isEmpty() && rights.policies().isEmpty()
-                ? Optional.empty()
-                : Optional.of(toPrincipal(identity.user(), identity.user(), rights)));
+                ? identities.refuseExternal(refusal.get(), identity)
+                : Future.succeededFuture(toPrincipal(identity.user(), identity.user(), rights)));
   }
 
   /// Like a stored S3 key, a temporary one has no permissions and does not work while fenced.
   Future<Principal> findForS3(ExternalIdentity identity) {
     fencedAccess.requireS3KeysUsable();
-    return findExternal(identity)
-        .map(found -> found.orElseThrow(BrowserSessionHandler::ended).withPermissions(List.of()));
+    return requireExternal(identity, BrowserSessionHandler::ended)
+        .map(found -> found.withPermissions(List.of()));
   }
 
   private Principal toPrincipal(String user, String credentialId, UserRights rights) {

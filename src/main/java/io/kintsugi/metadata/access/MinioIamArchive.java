@@ -12,6 +12,7 @@ import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -92,6 +93,20 @@ record MinioIamArchive(
         content.apply("user_mappings"),
         content.apply("group_mappings"),
         external);
+  }
+
+  /// Returns the names of each user's groups. Throws INVALID_REQUEST.
+  Map<String, List<String>> groupsByMember() {
+    var memberships = new HashMap<String, List<String>>();
+    groups.forEach((group, source) -> {
+      var members = source.path("members");
+      if (!members.isArray() && !members.isNull() && !members.isMissingNode()) {
+        throw invalid("the members of a group are not a list");
+      }
+      members.forEach(member ->
+          memberships.computeIfAbsent(member.asText(), _ -> new ArrayList<>()).add(group));
+    });
+    return memberships;
   }
 
   private static String fileOf(String entry) {

@@ -25,6 +25,7 @@ import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.WorkerExecutor;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Function;
 
 /// Checks, sets and removes passwords. Hashes are computed on one thread of their own, so that they
@@ -74,7 +75,7 @@ final class PasswordHandler {
     if (token == null) {
       return verify(login).map(found -> open(login, found.principal(), found.password().id()));
     }
-    var session = sessions.issue(new OpenBrowserSession(login.sessionId(), token.sha256()));
+    var session = sessions.issue(new OpenBrowserSession(login.sessionId(), token.sha256()), 0);
     return tokens.findToken(token).map(principal -> new SignedIn(principal, session));
   }
 
@@ -146,13 +147,17 @@ final class PasswordHandler {
           return hashing
               .executeBlocking(() -> PasswordHash.matches(login.password(), hash), false)
               .compose(matches -> {
-                var password = stored.orElseThrow(PasswordHandler::wrongPassword);
+                if (stored.isEmpty()) {
+                  return logins.refuse(wrongPassword(), user, true);
+                }
                 var refusal = wrongPassword().withDetails(Map.of(LoginContract.KNOWN_USER, user));
-                return Boolean.TRUE.equals(matches)
-                    ? logins
-                        .findUser(user)
-                        .map(found -> new Verified(found.orElseThrow(() -> refusal), password))
-                    : Future.failedFuture(refusal);
+                return (Boolean.TRUE.equals(matches)
+                        ? logins.findUser(user)
+                        : Future.succeededFuture(Optional.<Principal>empty()))
+                    .compose(found ->
+                        found.isPresent()
+                            ? Future.succeededFuture(new Verified(found.get(), stored.get()))
+                            : logins.<Verified>refuse(refusal, user, false));
               });
         });
   }

@@ -29,7 +29,8 @@ final class S3SecretMatcher {
       SELECT id, policy IS NOT NULL, secret FROM credential
        WHERE kind = 's3-key' AND ($1::text IS NULL OR user_name = $1)
       UNION ALL
-      SELECT id, false, secret FROM revoked_credential WHERE secret IS NOT NULL AND $1 IS NULL
+      SELECT split_part(id, '/', 1), false, secret FROM revoked_credential
+       WHERE secret IS NOT NULL AND $1 IS NULL
       """;
 
   private final Vertx vertx;

@@ -24,15 +24,28 @@ record ShareLinkHandler(
   private static final String PURPOSE = "share-link";
 
   record Content(
-      SharedObject object, @Nullable String tokenSha256, @Nullable LoginSubject subject) {}
+      SharedObject object,
+      @Nullable String tokenSha256,
+      @Nullable LoginSubject subject,
+      @Nullable Long revocationStamp) {}
 
   Future<ShareLink> issue(IssueShareLink request) {
-    var session = request.session() == null ? null : sessions.open(request.session());
-    var content =
-        session == null
-            ? new Content(request.object(), request.tokenSha256(), null)
-            : new Content(request.object(), session.tokenSha256(), session.subject());
-    return Future.succeededFuture(new ShareLink(sealed.seal(PURPOSE, content)));
+    return contentOf(request).map(content -> new ShareLink(sealed.seal(PURPOSE, content)));
+  }
+
+  private Future<Content> contentOf(IssueShareLink request) {
+    if (request.session() != null) {
+      var session = sessions.open(request.session());
+      return Future.succeededFuture(
+          new Content(
+              request.object(),
+              session.tokenSha256(),
+              session.subject(),
+              session.revocationStamp()));
+    }
+    var token = request.tokenSha256();
+    return (token == null ? Future.succeededFuture(0L) : tokens.stampFor(new FindToken(token)))
+        .map(stamp -> new Content(request.object(), token, null, stamp));
   }
 
   Future<OpenedShareLink> open(ShareLink link) {
@@ -46,7 +59,7 @@ record ShareLinkHandler(
     }
     var creator =
         content.subject() == null
-            ? tokens.findToken(new FindToken(content.tokenSha256()))
+            ? tokens.findOpener(new FindToken(content.tokenSha256()), content.revocationStamp())
             : logins.find(content.subject());
     return creator.map(principal -> new OpenedShareLink(content.object(), principal));
   }

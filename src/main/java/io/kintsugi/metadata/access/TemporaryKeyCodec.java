@@ -16,6 +16,7 @@ record TemporaryKeyCodec(
     SealedRecords sealed,
     CredentialIssuer issuer,
     TemporaryKeyRevocations revocations,
+    IdentityRepository identities,
     FencedAccess fencedAccess) {
   private static final String PURPOSE = "temporary-key/";
 
@@ -39,7 +40,14 @@ record TemporaryKeyCodec(
     fencedAccess.requireS3KeysUsable();
     return revocations
         .isRevoked(ref.accessKey(), key)
-        .compose(revoked -> revoked ? Future.failedFuture(invalid()) : Future.succeededFuture(key));
+        .compose(revoked -> revoked ? refuse(key.scope()) : Future.succeededFuture(key));
+  }
+
+  private Future<TemporaryKey> refuse(TemporaryKeyScope scope) {
+    var parent = scope.parent();
+    return parent == null
+        ? Future.failedFuture(invalid())
+        : identities.refuse(invalid(), scope.user(), parent.accessKey(), parent.accessKey());
   }
 
   private static KintsugiException invalid() {

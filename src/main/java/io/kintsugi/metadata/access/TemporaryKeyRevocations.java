@@ -1,7 +1,10 @@
 package io.kintsugi.metadata.access;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.kintsugi.common.sql.FeatureDatabase;
 import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.LoginContract.ExternalIdentity;
 import io.kintsugi.contract.access.LoginContract.RevokeTemporaryKeys;
 import io.kintsugi.contract.access.LoginContract.TemporaryKey;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -9,11 +12,12 @@ import io.vertx.core.Future;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Stores the revocations of temporary keys, and checks keys against a copy of them.
+/// Stores the revocations of temporary keys and sessions, and checks those against a copy of them.
 ///
 /// Each revocation has a higher stamp than all before it, and a key carries the highest stamp of
 /// the moment when it was issued. A revocation ends the keys of its subject that carry a lower one,
@@ -27,6 +31,10 @@ final class TemporaryKeyRevocations {
 
   private static final String USER = "user/";
   private static final String KEY = "key/";
+
+  // Only triggers write these subjects.
+  private static final String LOGIN = "login/";
+  private static final String GROUP = "group/";
 
   /// The stamp is also the time if the clock allows, so that it still grows after rows were lost.
   private static final String INSERT =
@@ -77,6 +85,22 @@ final class TemporaryKeyRevocations {
                     parent == null ? "" : KEY + parent.accessKey())
                 .anyMatch(subject ->
                     snapshot.stamps().getOrDefault(subject, 0L) > key.revocationStamp()));
+  }
+
+  /// Returns whether the user has been disabled since a token opened a session or issued a link.
+  Future<Boolean> hasEndedLogin(String user, long stamp) {
+    return recentSnapshot()
+        .map(snapshot -> snapshot.stamps().getOrDefault(LOGIN + user, 0L) > stamp);
+  }
+
+  /// Returns the groups of an identity that have not been removed since it signed in.
+  Future<List<String>> remainingGroups(ExternalIdentity identity) {
+    long stamp = requireNonNullElse(identity.revocationStamp(), 0L);
+    return recentSnapshot()
+        .map(snapshot ->
+            identity.groups().stream()
+                .filter(group -> snapshot.stamps().getOrDefault(GROUP + group, 0L) <= stamp)
+                .toList());
   }
 
   Future<?> removeObsolete(Instant now) {

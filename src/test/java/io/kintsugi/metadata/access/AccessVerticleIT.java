@@ -50,6 +50,7 @@ import io.kintsugi.contract.access.AuditKind;
 import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.IamImportContract;
+import io.kintsugi.contract.access.IamImportContract.FollowIam;
 import io.kintsugi.contract.access.IamImportContract.IamImportReport;
 import io.kintsugi.contract.access.IamImportContract.IamItem;
 import io.kintsugi.contract.access.IamImportContract.IamItemOutcome;
@@ -93,6 +94,8 @@ import io.kintsugi.contract.catalog.CatalogContract.SetUserQuota;
 import io.kintsugi.contract.catalog.CatalogContract.UserQuotaList;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Secret;
@@ -103,6 +106,7 @@ import io.kintsugi.testing.TestBusClient;
 import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
+import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -670,7 +674,10 @@ class AccessVerticleIT {
     declare("app", "readonly", "third-secret");
     assertFails(FailureCode.AUTH_ERROR, () -> findKey("app"));
     client.request(AccessContract.REMOVE_USER, new RemoveUser("app"));
-    declare("app", "readonly", "third-secret");
+    var returning = declaration("app", "readonly", "third-secret");
+    var method = IdentityContract.DECLARE_USERS.at(client.env().node());
+    assertThat(client.request(method, returning).removedNames()).containsExactly("app");
+    client.request(method, new DeclareUsers(returning.users(), false, List.of("app")));
     assertFails(FailureCode.AUTH_ERROR, () -> findKey("app"));
     declare("app", "readonly", "fourth-secret");
     assertThat(findKey("app").principal().policiesOrNone().attached()).hasSize(1);
@@ -679,8 +686,351 @@ class AccessVerticleIT {
     declare("app", "readonly", "fourth-secret");
     assertFails(FailureCode.AUTH_ERROR, () -> findKey("app"));
     declare("app", "readonly", "fifth-secret");
-    declare("app", "readonly", "fourth-secret");
     assertThat(findKey("app").secretKey()).isEqualTo("fifth-secret");
+    declare("app", "readonly", "third-secret");
+    assertRefused("app");
+    declare("app", "readonly", "fifth-secret");
+    assertThat(findKey("app").secretKey()).isEqualTo("fifth-secret");
+  }
+
+  @Test
+  void keyAndUserThatLeaveTheDeclarationStopWorkingUntilTheyReturn() {
+    declareAll(false, declared("app", "leaked"));
+    var manual = issue(S3_KEY, "app", null).credential().id();
+    declareAll(false, declared("app", "next"));
+    assertRefused("leaked");
+    assertWorks("next", manual);
+
+    declareAll(false);
+    assertRefused("next", manual);
+    setKeyDisabled("leaked", true);
+    declareAll(false, declared("app", "leaked", "next"));
+    assertWorks("next", manual);
+    assertRefused("leaked");
+
+    declareAll(false, declared("app"));
+    setKeyDisabled("next", false);
+    declareAll(false, declared("app"));
+    assertWorks("next");
+  }
+
+  @Test
+  void userWhoExistedBeforeTheDeclarationLosesOnlyItsPoliciesAndNoDeny() {
+    putPolicy("no-delete", statement("Deny", "s3:DeleteObject", "*"));
+    createUser("ann");
+    createUser("bob");
+    var ann = issue(S3_KEY, "ann", null).credential().id();
+    var bob = issue(S3_KEY, "bob", null).credential().id();
+    declareAll(false, declared("ann"), new DeclaredUser("bob", List.of("no-delete"), List.of()));
+    declareAll(false);
+    assertThat(findKey(ann).principal().hasPolicies()).isFalse();
+    assertRefused(bob);
+  }
+
+  @Test
+  void unchangedDeclarationUndoesNothingThatAnAdministratorHasRevoked() {
+    var key = new DeclaredKey("app", "leaked-secret", GRANTS);
+    var user = new DeclaredUser("app", List.of("readwrite"), List.of(key));
+    declareAll(false, user);
+    putUser("app", "rotated-secret");
+    client.request(AccessContract.SET_GRANTS, new SetGrants(S3_KEY, "app", Map.of()));
+    var detached = new NameChanges(List.of(), List.of("readwrite"));
+    client.request(
+        IdentityContract.CHANGE_USER, new ChangeUser("app", null, detached, NameChanges.NONE));
+
+    declareAll(false, user);
+
+    assertThat(findKey("app").secretKey()).isEqualTo("rotated-secret");
+    assertThat(allows("app", S3Action.GET_OBJECT, "backups", "k")).isFalse();
+  }
+
+  @Test
+  void clusterKeepsADeclaredKeyWhileAnyMemberDeclaresIt() throws SQLException {
+    var self = client.env().node();
+    declareAll(true, declared("app", "both", "theirs"));
+    vertx
+        .deployVerticle(
+            new AccessVerticle()
+                .configure(TestVerticles.process("peer"), settings(CONFIGURED_TOKEN)))
+        .await();
+    query(
+        database,
+        """
+        INSERT INTO node (name, generation, location, version, started, last_seen, running)
+        SELECT unnest(ARRAY['%s', 'peer']), 1, '', '', now(), now(), true
+        """
+            .formatted(self));
+    Consumer<List<DeclaredUser>> onPeer =
+        users ->
+            client.request(
+                IdentityContract.DECLARE_USERS.at("peer"),
+                new DeclareUsers(users, true, List.of()));
+
+    onPeer.accept(List.of());
+    assertWorks("both", "theirs");
+    var rotated = new DeclaredKey("both", "rotated-secret", Map.of());
+    onPeer.accept(List.of(new DeclaredUser("app", List.of("readonly"), List.of(rotated))));
+    declareAll(true, declared("app", "both", "theirs"));
+    assertThat(findKey("both").secretKey()).isEqualTo("rotated-secret");
+
+    declareAll(true);
+    assertWorks("both");
+    assertRefused("theirs");
+    onPeer.accept(List.of());
+    assertRefused("both");
+  }
+
+  @Test
+  void keyThatLeftTheDeclarationOfThePreviousReleaseEndsOnceEveryMemberHasStarted()
+      throws SQLException {
+    declareAll(false, declared("app", "leaked", "kept"));
+    query(
+        database,
+        """
+        DELETE FROM access.node_declaration; UPDATE access.declared_user SET created = NULL;
+        INSERT INTO node (name, generation, location, version, started, last_seen, running)
+        VALUES ('away', 1, '', '', now(), now(), false)
+        """);
+    declareAll(true, declared("app", "kept"));
+    assertWorks("leaked", "kept");
+    declareAll(false, declared("app", "kept"));
+    assertRefused("leaked");
+    assertWorks("kept");
+  }
+
+  private static DeclaredUser declared(String name, String... accessKeys) {
+    var keys = Stream.of(accessKeys).map(id -> new DeclaredKey(id, id + "-secret", Map.of()));
+    return new DeclaredUser(name, List.of("readonly"), keys.toList());
+  }
+
+  private void declareAll(boolean clustered, DeclaredUser... users) {
+    client.request(
+        IdentityContract.DECLARE_USERS.at(client.env().node()),
+        new DeclareUsers(List.of(users), clustered, List.of()));
+  }
+
+  private void assertWorks(String... accessKeys) {
+    Stream.of(accessKeys).forEach(this::findKey);
+  }
+
+  private void assertRefused(String... accessKeys) {
+    for (var id : accessKeys) {
+      assertFails(FailureCode.AUTH_ERROR, () -> findKey(id));
+    }
+  }
+
+  private void setKeyDisabled(String accessKey, boolean disabled) {
+    client.request(IdentityContract.SET_KEY_DISABLED, new SetKeyDisabled(accessKey, disabled));
+  }
+
+  private void setUserDisabled(String name, boolean disabled) {
+    client.request(
+        IdentityContract.CHANGE_USER,
+        new ChangeUser(name, disabled, NameChanges.NONE, NameChanges.NONE));
+  }
+
+  private void putPolicy(String name, String statement) {
+    client.request(
+        IdentityContract.PUT_ACCESS_POLICY,
+        new PutAccessPolicy(name, "{\"Statement\":[" + statement + "]}"));
+  }
+
+  private static String statement(String effect, String action, String resource) {
+    return "{\"Effect\":\"%s\",\"Action\":[\"%s\"],\"Resource\":[\"arn:aws:s3:::%s\"]}"
+        .formatted(effect, action, resource);
+  }
+
+  @Test
+  void enablingAKeyRevivesNothingThatItsSecretGave() throws SQLException {
+    putUser("app", "leaked-secret");
+    var session = requireNonNull(signIn("app", "leaked-secret").session());
+    var temporary = issueTemporary("app");
+    setKeyDisabled("app", true);
+    setKeyDisabled("app", false);
+    assertThat(opens(temporary)).isFalse();
+    assertFails(FailureCode.AUTH_ERROR, () -> findSession(session));
+
+    changePassword("app", "leaked-secret", "chosen by a thief");
+    // As the previous release has left a disabled key.
+    query(
+        database,
+        """
+        ALTER TABLE access.credential DISABLE TRIGGER end_logins;
+        UPDATE access.credential SET disabled = true;
+        SET CONSTRAINTS ALL IMMEDIATE;
+        ALTER TABLE access.credential ENABLE TRIGGER end_logins
+        """);
+    setKeyDisabled("app", false);
+    assertFails(FailureCode.AUTH_ERROR, () -> signIn("app", "chosen by a thief"));
+    assertWorks("app");
+  }
+
+  @Test
+  void enablingAUserRevivesStoredCredentialsButNoSessionOrChosenPassword() {
+    putUser("app", "leaked-secret");
+    changePassword("app", "leaked-secret", "chosen by a thief");
+    createUser("ann", MONITORING_READ);
+    client.request(
+        LoginContract.SET_PASSWORD, new SetPassword("ann", "set by an administrator", null));
+    var token = issue(TOKEN, "ann", null).secret();
+    var sessions =
+        List.of(
+            openSession("t", token),
+            requireNonNull(signIn("ann", "set by an administrator").session()));
+
+    for (var user : List.of("app", "ann")) {
+      setUserDisabled(user, true);
+      setUserDisabled(user, false);
+    }
+
+    assertFails(FailureCode.AUTH_ERROR, () -> signIn("app", "chosen by a thief"));
+    sessions.forEach(session -> assertFails(FailureCode.AUTH_ERROR, () -> findSession(session)));
+    assertThat(signIn("ann", "set by an administrator").user()).isEqualTo("ann");
+    assertThat(findSession(openSession("u", token)).user()).isEqualTo("ann");
+  }
+
+  @Test
+  void removingAGroupIsRefusedWhileThatWouldLiftADeny() {
+    createUser("app");
+    putPolicy("no-delete", statement("Deny", "s3:DeleteObject", "*"));
+    var deny = NameChanges.adding(List.of("no-delete"));
+    for (var group : List.of("first", "second")) {
+      client.request(
+          IdentityContract.CREATE_GROUP,
+          new ChangeGroup(group, null, null, deny, NameChanges.adding(List.of("app"))));
+    }
+    var key = issue(S3_KEY, "app", null).credential().id();
+    assertThat(statusOf(key).userPolicies()).containsExactly("no-delete");
+
+    client.request(IdentityContract.REMOVE_GROUP, new RemoveGroup("first"));
+    assertThatThrownBy(
+            () -> client.request(IdentityContract.REMOVE_GROUP, new RemoveGroup("second")))
+        .matches(failure -> Risk.refusedBy(failure) == Risk.WIDER_ACCESS);
+    assertThat(allows(key, S3Action.DELETE_OBJECT, "backups", "k")).isFalse();
+    client.request(
+        IdentityContract.REMOVE_GROUP,
+        new RemoveGroup("second", AcceptedRisks.of(Risk.WIDER_ACCESS)));
+    assertThat(allows(key, S3Action.DELETE_OBJECT, "backups", "k")).isTrue();
+  }
+
+  @Test
+  void whatTheSourceRemovesOrDisablesEndsOnceAndLocalDecisionsStay() {
+    var files = importLasting();
+    createUser("local");
+    var local = issue(S3_KEY, "local", null).credential().id();
+    assertThat(follow(files)).isEmpty();
+    setKeyDisabled("erin", true);
+
+    edit(files, "users", users -> users.remove("Carol_CI"));
+    edit(files, "users", users -> users.getJsonObject("ops").put("status", "disabled"));
+    edit(files, "users", users -> users.getJsonObject("alice").put("secretKey", "rotated-secret"));
+    edit(files, "users", users -> users.getJsonObject("dave").put("status", "enabled"));
+    edit(files, "svcaccts", keys -> keys.remove("root-app"));
+    edit(files, "svcaccts", keys -> keys.getJsonObject("alice-all").put("status", "off"));
+    assertThat(follow(files)).hasSize(6);
+
+    assertRefused("Carol_CI", "ops", "root-app", "alice-all", "dave", "erin");
+    assertWorks(local, "alice-photos");
+    assertThat(findKey("alice").secretKey()).isEqualTo("rotated-secret");
+    assertFails(FailureCode.AUTH_ERROR, () -> signIn("alice", "alice-secret"));
+
+    setUserDisabled("ops", false);
+    setKeyDisabled("root-app", false);
+    putUser("alice", "chosen-here");
+    assertThat(follow(files)).isEmpty();
+    assertWorks("ops", "root-app");
+    assertThat(findKey("alice").secretKey()).isEqualTo("chosen-here");
+    assertThat(listAudit(new ListAuditEntries(null, null, null, null, 10, "disableUser")).entries())
+        .extracting(AuditEntry::target)
+        .containsExactlyInAnyOrder("user=carol_ci", "user=ops");
+  }
+
+  /// Without an earlier pass that recorded the source's state, as after an upgrade.
+  @Test
+  void rightsShrinkWithThoseAtTheSourceButNeverGrow() {
+    var files = importLasting();
+    var reads =
+        new JsonObject("{\"Statement\":[" + statement("Allow", "s3:GetObject", "photos/*") + "]}");
+    edit(files, "policies", policies -> policies.put("reads", reads));
+    edit(files, "user_mappings", all -> all.getJsonObject("ops").put("policy", "reads"));
+    edit(files, "user_mappings", all -> all.getJsonObject("Carol_CI").put("policy", "readwrite"));
+    edit(
+        files,
+        "groups",
+        groups -> groups.getJsonObject("Staff").put("members", List.of("Carol_CI")));
+    edit(files, "svcaccts", keys -> keys.getJsonObject("root-app").put("sessionPolicy", reads));
+    edit(
+        files,
+        "svcaccts",
+        keys ->
+            keys.getJsonObject("alice-photos")
+                .putNull("sessionPolicy")
+                .getJsonObject("claims")
+                .put("sa-policy", "inherited-policy"));
+    follow(files);
+
+    for (var key : List.of("ops", "root-app", "alice-photos")) {
+      assertThat(allows(key, S3Action.GET_OBJECT, "photos", "k")).as(key).isTrue();
+      assertThat(allows(key, S3Action.PUT_OBJECT, "photos", "k")).as(key).isFalse();
+      assertThat(allows(key, S3Action.GET_OBJECT, "home", "k")).as(key).isFalse();
+    }
+    assertThat(allows("Carol_CI", S3Action.PUT_OBJECT, "photos", "k")).isTrue();
+    assertThat(allows("Carol_CI", S3Action.GET_OBJECT, "photos", "k")).isFalse();
+    assertThat(allows("alice", S3Action.PUT_OBJECT, "photos", "k")).isTrue();
+    assertThat(allows("alice", S3Action.DELETE_OBJECT, "photos", "k")).isFalse();
+    assertThat(
+            client
+                .request(IdentityContract.LIST_GROUPS, new ListGroups())
+                .groups()
+                .getFirst()
+                .members())
+        .isEmpty();
+
+    var readonly = NameChanges.adding(List.of("readonly"));
+    client.request(
+        IdentityContract.CHANGE_USER, new ChangeUser("carol_ci", null, readonly, NameChanges.NONE));
+    edit(files, "user_mappings", all -> all.remove("Carol_CI"));
+    edit(
+        files,
+        "policies",
+        policies -> policies.put("reads", JsonObject.of("Statement", List.of())));
+    follow(files);
+    assertThat(allows("ops", S3Action.GET_OBJECT, "photos", "k")).isFalse();
+    assertThat(allows("Carol_CI", S3Action.PUT_OBJECT, "photos", "k")).isFalse();
+    assertThat(allows("Carol_CI", S3Action.GET_OBJECT, "photos", "k")).isTrue();
+  }
+
+  @Test
+  void keyFromAnArchiveFollowsOnlyASourceThatHasItsSecret() {
+    var files = MinioIamFixture.files();
+    importIam(files, null, false);
+    edit(files, "users", users -> users.getJsonObject("ops").put("secretKey", "guessed-secret"));
+    follow(files);
+    edit(files, "users", users -> users.clear());
+    follow(files);
+    assertRefused("alice", "alice-photos");
+    assertThat(findKey("ops").secretKey()).isEqualTo("ops-secret");
+  }
+
+  private Map<String, String> importLasting() {
+    var files = MinioIamFixture.files();
+    files.replaceAll((_, text) -> text.replace("2027-06-01T00:00:00Z", FAR_EXPIRY.toString()));
+    importFromSource(files, new SourceLimits(true, List.of(), List.of()));
+    return files;
+  }
+
+  private static void edit(Map<String, String> files, String name, Consumer<JsonObject> change) {
+    var path = "iam-assets/" + name + ".json";
+    var json = new JsonObject(requireNonNull(files.get(path)));
+    change.accept(json);
+    files.put(path, json.encode());
+  }
+
+  private List<String> follow(Map<String, String> files) {
+    var archive = Base64.getEncoder().encodeToString(MinioIamFixture.zip(files));
+    return client
+        .request(IamImportContract.FOLLOW_IAM, new FollowIam(archive, "import:source", false))
+        .changes();
   }
 
   @Test
@@ -761,7 +1111,8 @@ class AccessVerticleIT {
 
   private static DeclareUsers declaration(String name, String policy, String secret) {
     var key = new DeclaredKey(name, secret, Map.of());
-    return new DeclareUsers(List.of(new DeclaredUser(name, List.of(policy), List.of(key))));
+    return new DeclareUsers(
+        List.of(new DeclaredUser(name, List.of(policy), List.of(key))), false, List.of());
   }
 
   @Test
@@ -1087,7 +1438,8 @@ class AccessVerticleIT {
   void statusHasTheLatestUseAndSaysWhyAKeyDoesNotWork() throws SQLException {
     createUser("app");
     var id = issue(S3_KEY, "app", null).credential().id();
-    assertThat(statusOf(id)).isEqualTo(new CredentialStatus(CredentialState.ACTIVE, null));
+    assertThat(statusOf(id))
+        .isEqualTo(new CredentialStatus(CredentialState.ACTIVE, null, List.of()));
     for (var time : List.of(FAR_EXPIRY, FAR_EXPIRY.minusSeconds(60))) {
       client.env().bus().publish(AccessContract.CREDENTIAL_USED, new CredentialUsed(id, time));
     }

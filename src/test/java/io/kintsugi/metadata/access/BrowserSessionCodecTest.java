@@ -22,7 +22,7 @@ class BrowserSessionCodecTest {
 
   private final KeyRing keys = newKeys();
   private final String secret =
-      codec(keys, START).issue(new OpenBrowserSession("id", TOKEN)).secret();
+      codec(keys, START).issue(new OpenBrowserSession("id", TOKEN), 0).secret();
 
   private static KeyRing newKeys() {
     return KeyRing.of(ClusterKey.generate(new SecureRandom()));
@@ -52,7 +52,7 @@ class BrowserSessionCodecTest {
   void rejectsForgedSessionsAndThoseOfOtherClusters() {
     assertRejected(codec(newKeys(), START), secret);
     var codec = codec(keys, START);
-    assertRejected(codec, codec.issue(new OpenBrowserSession("other", TOKEN)).secret());
+    assertRejected(codec, codec.issue(new OpenBrowserSession("other", TOKEN), 0).secret());
     var prefix = secret.substring(0, secret.lastIndexOf('.') + 1);
     for (var forged : List.of("", "w1.", prefix, prefix + "AAAA", prefix + "A".repeat(200))) {
       assertRejected(codec(keys, START), forged);

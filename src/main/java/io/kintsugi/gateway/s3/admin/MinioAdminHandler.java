@@ -188,7 +188,8 @@ public final class MinioAdminHandler {
               () -> route.handler().apply(call).map(Optional::ofNullable);
           return route.method().equals("GET")
               ? work.get()
-              : audit.record(caller, exchange.client(), route.action(), () -> targetOf(call), work);
+              : audit.recordEach(
+                  caller, exchange.client(), route.auditActions(call), () -> targetOf(call), work);
         })
         .compose(result ->
             result.isEmpty()

@@ -9,10 +9,12 @@ import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.StorableText;
 import io.kintsugi.gateway.s3.protocol.S3RequestHead;
+import io.kintsugi.gateway.web.auth.IdentityAuditActions;
 import io.vertx.core.Future;
 import io.vertx.core.json.jackson.DatabindCodec;
 import java.util.List;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /// One call of MinIO's admin API.
 ///
@@ -70,6 +72,34 @@ record MinioAdminRoute(
     public String toString() {
       return "Call[" + head.path() + "]";
     }
+  }
+
+  /// Names what a call does for the audit log, where that depends on its parameters.
+  List<String> auditActions(Call call) {
+    return switch (name) {
+      case "set-user-status", "set-group-status" ->
+          IdentityAuditActions.of(action, toDisabled(call.param("status")), false);
+      case "update-service-account" -> {
+        var body = call.json();
+        var disabled = toDisabled(body.path("newStatus").asText(""));
+        yield IdentityAuditActions.of(action, disabled, body.hasNonNull("newPolicy"));
+      }
+      case "update-group-members" -> {
+        var body = call.json();
+        yield body.path("isRemove").asBoolean() && body.path("members").isEmpty()
+            ? List.of("removeGroup")
+            : IdentityAuditActions.of(action, null, true);
+      }
+      default -> List.of(action);
+    };
+  }
+
+  private static @Nullable Boolean toDisabled(String status) {
+    return switch (status) {
+      case "on", "enabled" -> false;
+      case "off", "disabled" -> true;
+      default -> null;
+    };
   }
 
   static MinioAdminRoute plain(String request, String action, Function<Call, Future<?>> handler) {

@@ -153,7 +153,8 @@ public final class S3Authenticator {
           var claimed = resolved.succeeded() ? resolved.result().owner() : Principal.ANONYMOUS;
           // A throttled client gets the same error, because SDKs would retry SlowDown.
           return throttle
-              .onFailure(attempt, reason, claimed)
+              .onFailure(
+                  attempt, reason, claimed, S3GatewayException.from(cause).refusedCredential())
               .transform(_ -> Future.failedFuture(cause));
         });
   }

@@ -68,6 +68,11 @@ public final class S3GatewayException extends RuntimeException {
     return this;
   }
 
+  /// Returns the credential behind this error, if that is disabled.
+  public @Nullable RefusedCredential refusedCredential() {
+    return hiddenCause == null ? null : RefusedCredential.findIn(hiddenCause);
+  }
+
   /// Says for administrators why `cause` led to this error. Names only elements that hold no
   /// secret; an unknown access key may be one that was entered in the wrong field.
   public KintsugiException explain(Throwable cause) {

@@ -2,6 +2,7 @@ package io.kintsugi.gateway.s3.sts;
 
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.common.authorization.RefusedCredential;
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.contract.access.LoginContract;
 import io.kintsugi.contract.access.LoginContract.IdentityToken;
@@ -136,7 +137,8 @@ public final class StsHandler {
     var reason =
         code == S3ErrorCode.INVALID_IDENTITY_TOKEN ? LoginFailure.UNKNOWN : LoginFailure.REFUSED;
     return throttle
-        .onFailure(exchange.loginAttempt(), reason, Principal.ANONYMOUS)
+        .onFailure(
+            exchange.loginAttempt(), reason, Principal.ANONYMOUS, RefusedCredential.findIn(failure))
         .transform(_ -> Future.failedFuture(S3GatewayException.of(code, failure.text())));
   }
 

@@ -16,6 +16,7 @@ import io.kintsugi.core.diagnostics.LogThrottle;
 import io.kintsugi.gateway.web.RequestClient;
 import io.vertx.core.AsyncResult;
 import io.vertx.core.Future;
+import java.util.List;
 import java.util.UUID;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -90,6 +91,22 @@ public final class AuditRecorder {
     var call = newEntry(principal, client, action);
     return admitChange(principal, call, target.get())
         .compose(_ -> run(principal, call, target, change));
+  }
+
+  /// Like [#record], with an entry for each of the things that one call does.
+  public <T> Future<T> recordEach(
+      Principal principal,
+      RequestClient client,
+      List<String> actions,
+      Supplier<String> target,
+      Supplier<Future<T>> change) {
+    var rest = actions.subList(1, actions.size());
+    return record(
+        principal,
+        client,
+        actions.getFirst(),
+        target,
+        rest.isEmpty() ? change : () -> recordEach(principal, client, rest, target, change));
   }
 
   /// Counts a call towards the limit on changes, without recording it. Fails like [#record].

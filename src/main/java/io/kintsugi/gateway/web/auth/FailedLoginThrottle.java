@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.web.auth;
 
+import io.kintsugi.common.authorization.RefusedCredential;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.FailedLogin;
 import io.kintsugi.contract.access.LoginFailure;
@@ -11,8 +12,11 @@ import io.kintsugi.gateway.web.RequestClient;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /// Reports the logins of a gateway instance, and delays the responses of a client that has had too
 /// many failures.
@@ -58,6 +62,20 @@ public final class FailedLoginThrottle {
       var use = new AccessContract.CredentialUsed(credentialId, env.clock().instant());
       env.bus().publish(AccessContract.CREDENTIAL_USED, use);
     }
+  }
+
+  /// Like the next method, but names a credential that was refused because something is disabled.
+  public Future<Void> onFailure(
+      Attempt attempt,
+      LoginFailure reason,
+      Principal claimed,
+      @Nullable RefusedCredential disabled) {
+    return disabled == null
+        ? onFailure(attempt, reason, claimed)
+        : onFailure(
+            attempt,
+            LoginFailure.DISABLED,
+            new Principal(disabled.user(), disabled.id(), List.of(), Map.of(), null));
   }
 
   /// Completes when the failure may be sent. Fails with RATE_LIMIT_EXCEEDED if the client is over

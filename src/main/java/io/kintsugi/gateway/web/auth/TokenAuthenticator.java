@@ -3,6 +3,7 @@ package io.kintsugi.gateway.web.auth;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.common.authorization.AccessPolicy;
+import io.kintsugi.common.authorization.RefusedCredential;
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.BrowserSession;
@@ -122,7 +123,7 @@ public final class TokenAuthenticator {
     }
     var reason = "expired".equals(status) ? LoginFailure.REFUSED : LoginFailure.UNKNOWN;
     return throttle
-        .onFailure(attempt, reason, Principal.ANONYMOUS)
+        .onFailure(attempt, reason, Principal.ANONYMOUS, RefusedCredential.findIn(cause))
         .transform(result ->
             Future.failedFuture(
                 result.succeeded() || status == null

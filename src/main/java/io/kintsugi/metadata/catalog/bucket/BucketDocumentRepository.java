@@ -174,11 +174,13 @@ public final class BucketDocumentRepository {
   public Future<UserReference> findReference(FindUserReference request) {
     return db.query(
             """
-            SELECT 'the policy of bucket ' || bucket FROM bucket_document,
+            SELECT 'the policy of ' || place FROM (
+                     SELECT 'bucket ' || bucket, content FROM bucket_document WHERE kind = 'policy'
+                     UNION ALL SELECT 'the deleted bucket ' || deleted_name, deleted_documents ->> 'policy'
+                       FROM bucket WHERE deleted_name IS NOT NULL) policy (place, content),
                    regexp_replace(content, '\\\\(?!u00[2-7][0-9a-fA-F])', '', 'g') AS ascii_escaped,
                    replace(to_json(ascii_escaped)::text, '\\\\', '\\') AS quoted
-             WHERE kind = 'policy'
-               AND translate(lower((quoted::jsonb #>> '{}') COLLATE "C"), '+~', '--')
+             WHERE translate(lower((quoted::jsonb #>> '{}') COLLATE "C"), '+~', '--')
                    LIKE ANY (ARRAY['%"' || $1 || '"%', '%user/' || $1 || '"%', '%:' || $1 || ':root"%'])
             UNION ALL SELECT 'the ACL of bucket ' || bucket FROM bucket_document
              WHERE kind = 'acl' AND split_part(content, ';', 1) <> $1
@@ -187,6 +189,9 @@ public final class BucketDocumentRepository {
              WHERE $1 = ANY (users)
             UNION ALL SELECT 'the ACL of object ' || key FROM version
              WHERE (deleted_seq IS NULL OR retained) AND attributes ->> 'owner' IS DISTINCT FROM $1
+               AND strpos(',' || (attributes ->> 'acl'), ',' || $1 || '=') > 0
+            UNION ALL SELECT 'the ACL of the open upload of ' || key FROM upload
+             WHERE state = 'open' AND attributes ->> 'owner' IS DISTINCT FROM $1
                AND strpos(',' || (attributes ->> 'acl'), ',' || $1 || '=') > 0
             LIMIT 1
             """,

@@ -45,17 +45,18 @@ public final class KeyRepository {
   /// Every column that holds the output of `SecretCipher`. A search through all columns would also
   /// rewrap a forgery that a tenant has put into a name or a policy.
   private static final Map<String, String> SECRET_COLUMNS =
-      Map.of(
-          "access.credential", "secret",
-          "access.revoked_credential", "secret",
-          "access.user_password", "hash",
-          "alert.channel", "secrets",
-          "import_task", "credentials",
-          "notification_target", "secrets",
-          "origin_secret", "wrapped",
-          "recorded_origin", "wrapped",
-          "site", "invitation",
-          "tls_identity", "wrapped");
+      Map.ofEntries(
+          Map.entry("access.credential", "secret"),
+          Map.entry("access.node_declaration", "content"),
+          Map.entry("access.revoked_credential", "secret"),
+          Map.entry("access.user_password", "hash"),
+          Map.entry("alert.channel", "secrets"),
+          Map.entry("import_task", "credentials"),
+          Map.entry("notification_target", "secrets"),
+          Map.entry("origin_secret", "wrapped"),
+          Map.entry("recorded_origin", "wrapped"),
+          Map.entry("site", "invitation"),
+          Map.entry("tls_identity", "wrapped"));
 
   private static final String SWAP =
       """

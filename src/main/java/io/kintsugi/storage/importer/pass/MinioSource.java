@@ -9,6 +9,7 @@ import io.kintsugi.common.s3client.S3HttpClient;
 import io.kintsugi.contract.access.AccessContract.Creator;
 import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.access.IamImportContract;
+import io.kintsugi.contract.access.IamImportContract.FollowIam;
 import io.kintsugi.contract.access.IamImportContract.IamImportReport;
 import io.kintsugi.contract.access.IamImportContract.IamItem;
 import io.kintsugi.contract.access.IamImportContract.IamItemKind;
@@ -19,7 +20,10 @@ import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
+import io.kintsugi.contract.importer.CatalogImportContract;
+import io.kintsugi.contract.importer.CatalogImportContract.ListBucketClaims;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.SequentialFutures;
@@ -34,6 +38,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Gatherers;
@@ -112,7 +117,8 @@ final class MinioSource {
     }
   }
 
-  /// Imports the users if that is wanted. Any other pass lists how their rights differ here.
+  /// Applies what the source has revoked, and imports the users if that is wanted. A pass that does
+  /// not write lists how their rights differ here.
   ///
   /// @param sourceKey the import's access key, which is usually that of the root user
   /// @param knownHere whether that key is this node's configured one
@@ -122,14 +128,31 @@ final class MinioSource {
       note("No users were imported, because the source is not MinIO.");
       return Future.succeededFuture();
     }
-    if (!wanted && (!detected || pass.writes())) {
+    if (!wanted && !detected) {
       return Future.succeededFuture();
     }
     var export = S3ClientRequest.get(PATH + "export-iam");
+    if (!wanted && pass.writes()) {
+      // Its users may have come with an earlier import. The verification reports a key that may not
+      // read them.
+      return server
+          .send(export, MAX_ARCHIVE_BYTES)
+          .map(server::requireSuccess)
+          .compose(
+              response ->
+                  follow(response.body(), buckets)
+                      .recover(cause ->
+                          KintsugiException.from(cause).is(FailureCode.INVALID_REQUEST)
+                              ? Future.succeededFuture()
+                              : Future.failedFuture(cause)),
+              _ -> Future.succeededFuture());
+    }
     return SequentialFutures.forEach(pass.kind().compares() ? buckets : List.of(), this::loadPolicy)
         .compose(_ ->
             pass.retry(() -> server.send(export, MAX_ARCHIVE_BYTES).map(server::requireSuccess)))
-        .compose(response -> importArchive(response.body(), buckets, sourceKey))
+        .compose(response ->
+            follow(response.body(), buckets)
+                .compose(_ -> importArchive(response.body(), buckets, sourceKey)))
         .onSuccess(report -> {
           if (!knownHere
               && !pass.writes()
@@ -162,12 +185,42 @@ final class MinioSource {
         });
   }
 
+  /// A server that has lost all buckets of this import may have started without its drives, and
+  /// then lacks its users for the same reason.
+  private Future<Void> follow(Buffer zip, List<String> buckets) {
+    if (!pass.writes() && !pass.isFinishing()) {
+      return Future.succeededFuture();
+    }
+    return pass.request(CatalogImportContract.LIST_BUCKET_CLAIMS, new ListBucketClaims(null))
+        .compose(found -> {
+          var imported =
+              found.claims().stream()
+                  .filter(claim -> claim.importId().equals(pass.row().id()))
+                  .map(claim -> claim.bucket())
+                  .toList();
+          if (!imported.isEmpty() && imported.stream().noneMatch(Set.copyOf(buckets)::contains)) {
+            note(
+                "The source has none of the imported buckets, so no user or key was revoked here.");
+            return Future.succeededFuture();
+          }
+          var archive = Base64.getEncoder().encodeToString(zip.getBytes());
+          var request = new FollowIam(archive, sourceId(), pass.row().pass() == 1);
+          return pass.request(IamImportContract.FOLLOW_IAM, request)
+              .onSuccess(followed -> followed.changes().forEach(this::note))
+              .mapEmpty();
+        });
+  }
+
+  private String sourceId() {
+    return "import:" + pass.row().source().endpoint();
+  }
+
   /// `--users` consents to the users that the source has at the start, for the imported buckets.
   private Future<IamImportReport> importArchive(
       Buffer zip, List<String> buckets, String sourceKey) {
     var archive = Base64.getEncoder().encodeToString(zip.getBytes());
     var source = pass.row().source();
-    var creator = new Creator(Principal.ADMIN_USER, "import:" + source.endpoint(), null);
+    var creator = new Creator(Principal.ADMIN_USER, sourceId(), null);
     BiFunction<Boolean, SourceLimits, Future<IamImportReport>> run =
         (dryRun, limits) ->
             pass.request(
@@ -189,7 +242,9 @@ final class MinioSource {
                   .collect(Collectors.toSet());
           return new SourceLimitsReader(pass)
               .read(buckets, users)
-              .compose(limits -> run.apply(!pass.writes(), limits));
+              .compose(limits -> run.apply(!pass.writes(), limits))
+              // Records the state from which later passes follow the new users.
+              .compose(imported -> follow(zip, buckets).map(imported));
         });
   }
 

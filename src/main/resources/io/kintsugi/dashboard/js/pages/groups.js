@@ -41,8 +41,7 @@ function GroupActions({ group, directory }) {
   const { name } = group;
   const locksOut = groupChangeLocksOut(group, null, directory);
   const warning = locksOut && html`<${LockoutWarning}>Your own administrator access may depend on this group.<//>`;
-  const loss = 'Its members, including any from an identity provider, lose its permissions and policies within two seconds. '
-    + 'Whatever those policies deny is no longer denied.';
+  const loss = 'Its members, including any from an identity provider, lose its permissions and policies within two seconds.';
   return html`
     <${DialogButton} dialog=${html`<${GroupDialog} group=${group} directory=${directory} />`}>Edit<//>
     ${group.disabled
@@ -50,11 +49,11 @@ function GroupActions({ group, directory }) {
       : html`
         <${ConfirmButton} label="Disable" title="Disable ${name}?" confirmName=${locksOut && name} done="Disabled ${name}"
           action=${() => changeGroup(name, { disabled: true })}>
-          ${loss} You can enable the group again.${warning}
+          ${loss} What those policies deny stays denied. You can enable the group again.${warning}
         <//>`}
     <${ConfirmButton} label="Delete" title="Delete ${name}?" confirmName=${locksOut && name} done="Deleted ${name}"
       action=${() => request('DELETE', url`/api/v1/groups/${name}`)}>
-      ${loss} The users and the policies themselves stay.${warning}
+      ${loss} What those policies deny is no longer denied. The users and the policies themselves stay.${warning}
     <//>`;
 }
 

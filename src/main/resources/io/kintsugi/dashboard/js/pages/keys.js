@@ -4,6 +4,7 @@ import {
   ActionButton, ActionMenu, Card, ConfirmButton, Detail, DialogButton, Empty, Field, FormDialog, Icon, Loaded, PageHeader, Status, Time, showDialog,
 } from '../components.js';
 import { FilteredTable, useLongList } from '../filtered-table.js';
+import * as format from '../format.js';
 import { GrantList, GrantPicker, toGrants, toRows } from '../access/grants.js';
 import { ADMIN_USER, LockoutWarning, PermissionChoices, permissionLabels } from '../access/permissions.js';
 import { readable } from '../access/policy-templates.js';
@@ -110,6 +111,7 @@ function KeyActions({ credential }) {
       : html`
         <${ConfirmButton} label="Disable" title="Disable ${id}?" action=${() => setDisabled(true)} done="Disabled ${id}">
           Clients and links that use this key stop working within two seconds, until you enable it again.
+          Its temporary keys and sessions, and a password that was chosen with its secret, end for good.
         <//>`}
     <${ConfirmButton} label="Revoke temporary keys" title="Revoke the temporary keys of ${id}?" done="Revoked the temporary keys of ${id}"
       action=${() => request('DELETE', url`/api/v1/keys/${id}/temporary-keys`)}>
@@ -143,12 +145,12 @@ const Subject = ({ credential }) => html`
   <${Detail}>${credential.declared ? 'Declared in the configuration; change or remove it there' : credential.description}<//>
   <${Detail}>Created <${Time} value=${credential.created_at} />${credential.created_by && html` with <span class="identifier">${credential.created_by}</span>`}<//>`;
 
-function Access({ credential: { permissions = [], grants, policy, user } }) {
+function Access({ credential: { permissions = [], grants, policy, user_policies: attached = [] } }) {
   const own = permissions.length + Object.keys(grants).length > 0;
   return html`
     <div>${permissionLabels(permissions).join(', ')}</div>
     <${GrantList} grants=${grants} />
-    ${!own && (user === ADMIN_USER ? 'None' : "The user's policies")}
+    ${attached.length > 0 ? html`<div>The user's policies: ${format.someOf(attached)}</div>` : !own && 'No grant or policy'}
     <${Detail}>${policy && 'Limited by a policy'}<//>`;
 }
 
@@ -170,7 +172,7 @@ function CredentialTable({ heading, actions, ...table }) {
     ['Expires', (row) => html`<${Time} value=${row.expires_at} fallback="Never" />`, '', 'expires_at'],
     ['', (row) => html`<${ActionMenu} subject=${idOf(row)}><${actions} credential=${row} /><//>`, 'row-actions'],
   ];
-  const textOf = (row) => [idOf(row), row.user, row.description, ...Object.keys(row.grants), row.state];
+  const textOf = (row) => [idOf(row), row.user, row.description, ...Object.keys(row.grants), ...(row.user_policies ?? []), row.state];
   return html`<${FilteredTable} columns=${columns} rowKey=${idOf} textOf=${textOf} ...${table} />`;
 }
 

@@ -226,7 +226,8 @@ function UserActions({ user, directory }) {
       : html`
         <${ConfirmButton} label="Disable" title="Disable ${name}?" confirmName=${own && name} done="Disabled ${name}"
           action=${() => changeUser(name, { disabled: true })}>
-          The user's password, sessions, keys and tokens stop working within two seconds, until you enable the user again.
+          The user's password, keys and tokens stop working within two seconds, until you enable the user again.
+          Sessions, share links and temporary keys end for good, as does a password that was chosen with the secret of a key.
           ${own && html`<${LockoutWarning}>This is your own account.<//>`}
         <//>`}
     ${!user.declared && html`<${ActionButton} action=${askToDelete}>Delete<//>`}`;

@@ -58,6 +58,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// Manages users, bearer tokens and S3 keys, and lists the audit log.
@@ -71,12 +72,14 @@ public final class AccessResource {
   private final RuntimeEnvironment env;
 
   /// The policies of the users that this node's configuration declares, by user.
-  private final Map<String, List<String>> declaredUsers;
+  private final Supplier<Map<String, List<String>>> declaredUsers;
 
-  private final List<String> declaredKeys;
+  private final Supplier<List<String>> declaredKeys;
 
   public AccessResource(
-      RuntimeEnvironment env, Map<String, List<String>> declaredUsers, List<String> declaredKeys) {
+      RuntimeEnvironment env,
+      Supplier<Map<String, List<String>>> declaredUsers,
+      Supplier<List<String>> declaredKeys) {
     this.env = env;
     this.declaredUsers = declaredUsers;
     this.declaredKeys = declaredKeys;
@@ -223,7 +226,8 @@ public final class AccessResource {
         .request(
             IdentityContract.SET_KEY_DISABLED,
             new SetKeyDisabled(request.pathParam("id"), disabled))
-        .compose(changed -> withObtained(credential(changed), new ListObtained(changed.id())));
+        .compose(changed ->
+            describe(changed).compose(json -> withObtained(json, new ListObtained(changed.id()))));
   }
 
   private Future<RestResponse> withObtained(JsonObject data, ListObtained source) {
@@ -262,12 +266,22 @@ public final class AccessResource {
           for (var each : credentials) {
             var status = statuses.byId().get(each.id());
             if (status != null) {
-              var json = credential(each).put("state", status.state().label());
+              var json =
+                  credential(each)
+                      .put("state", status.state().label())
+                      .put("user_policies", new JsonArray(status.userPolicies()));
               array.add(json.put("last_used_at", ResponseEnvelope.timeOrNull(status.lastUsed())));
             }
           }
           return array;
         });
+  }
+
+  /// Describes a credential after a change, whose response must not be lost with this lookup.
+  private Future<JsonObject> describe(Credential credential) {
+    return withStatuses(List.of(credential))
+        .map(found -> found.getJsonObject(0))
+        .otherwise(_ -> credential(credential));
   }
 
   private Future<RestResponse> create(CredentialKind kind, RestRequest request) {
@@ -296,9 +310,9 @@ public final class AccessResource {
     var secretField = create.kind() == CredentialKind.TOKEN ? "token" : "secret_key";
     return env.bus()
         .request(AccessContract.CREATE_CREDENTIAL, create)
-        .map(issued ->
-            RestResponse.created(
-                credential(issued.credential()).put(secretField, issued.secret())));
+        .compose(issued ->
+            describe(issued.credential())
+                .map(json -> RestResponse.created(json.put(secretField, issued.secret()))));
   }
 
   /// A token may have fewer rights or a shorter life than the keys of its user, so only a password
@@ -351,7 +365,8 @@ public final class AccessResource {
     var grants = request.body(AccessResource::readGrants);
     return env.bus()
         .request(AccessContract.SET_GRANTS, new SetGrants(kind, request.pathParam("id"), grants))
-        .map(changed -> RestResponse.data(credential(changed)));
+        .compose(this::describe)
+        .map(RestResponse::data);
   }
 
   private Future<RestResponse> remove(CredentialKind kind, RestRequest request) {
@@ -434,8 +449,10 @@ public final class AccessResource {
         .put("groups", new JsonArray(user.identity().groups()))
         .put("policies", new JsonArray(user.identity().policies()))
         .put("has_password", user.hasPassword())
-        .put("declared", declaredUsers.containsKey(user.name()))
-        .put("declared_policies", new JsonArray(declaredUsers.getOrDefault(user.name(), List.of())))
+        .put("declared", declaredUsers.get().containsKey(user.name()))
+        .put(
+            "declared_policies",
+            new JsonArray(declaredUsers.get().getOrDefault(user.name(), List.of())))
         .put("created_at", ResponseEnvelope.time(user.created()));
   }
 
@@ -450,7 +467,7 @@ public final class AccessResource {
       json.put("permissions", array(credential.permissions(), Permission::label));
     } else {
       json.put("disabled", credential.disabled())
-          .put("declared", declaredKeys.contains(credential.id()));
+          .put("declared", declaredKeys.get().contains(credential.id()));
     }
     if (credential.createdBy() != null) {
       json.put("created_by", credential.createdBy());

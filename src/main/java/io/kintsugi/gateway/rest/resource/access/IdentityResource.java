@@ -78,7 +78,9 @@ public record IdentityResource(MessageBus bus) {
   }
 
   private Future<RestResponse> removeGroup(RestRequest request) {
-    return bus.request(IdentityContract.REMOVE_GROUP, new RemoveGroup(request.pathParam("name")))
+    return bus.request(
+            IdentityContract.REMOVE_GROUP,
+            new RemoveGroup(request.pathParam("name"), request.acceptedRisks()))
         .map(group -> RestResponse.data(group(group)));
   }
 

@@ -2,6 +2,7 @@ package io.kintsugi.gateway.rest.resource.access;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.common.authorization.RefusedCredential;
 import io.kintsugi.contract.access.AccessContract.ListObtained;
 import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.access.LoginContract;
@@ -183,8 +184,14 @@ public final class LoginResource {
     }
     var claimed =
         user == null ? Principal.ANONYMOUS : new Principal(user, "", List.of(), Map.of(), null);
-    var visible = user == null ? failure : KintsugiException.of(failure.code(), failure.text());
-    return throttle.onFailure(attempt, reason, claimed).compose(_ -> Future.failedFuture(visible));
+    var disabled = RefusedCredential.findIn(failure);
+    var visible =
+        user == null && disabled == null
+            ? failure
+            : KintsugiException.of(failure.code(), failure.text());
+    return throttle
+        .onFailure(attempt, reason, claimed, disabled)
+        .compose(_ -> Future.failedFuture(visible));
   }
 
   private Future<RestResponse> getPassword(RestRequest request) {

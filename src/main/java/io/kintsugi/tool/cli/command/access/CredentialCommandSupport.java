@@ -108,10 +108,13 @@ final class CredentialCommandSupport {
     return credential.has("policy") ? text + " (narrowed)" : text.toString();
   }
 
-  /// Adds the columns that keys and tokens share. Only a list has their state and last use.
+  /// Adds the columns that keys and tokens share. Their rights are the grants plus those policies.
   static TextTable withSharedColumns(TextTable table) {
     return table
         .column("GRANTS", CredentialCommandSupport::formatGrants)
+        .column(
+            "USER POLICIES",
+            row -> row.has("user_policies") ? formatNames(row, "user_policies") : "unknown")
         .column("STATE", row -> row.path("state").asText(formatState(row)))
         .column("LAST USED", row -> row.path("last_used_at").asText("-"))
         .column("EXPIRES", row -> row.path("expires_at").asText("never"))

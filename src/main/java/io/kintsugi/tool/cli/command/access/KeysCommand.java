@@ -93,12 +93,12 @@ public final class KeysCommand extends CollectionCommand {
         api().delete(path(id) + "/temporary-keys"), "Revoked the temporary keys of " + id);
   }
 
-  @Command(description = "Refuses an S3 key.")
+  @Command(description = "Refuses an S3 key; ends its sessions and chosen password.")
   int disable(@Parameters(paramLabel = "ACCESS_KEY") String name) {
     return change(name, CredentialCommandSupport.disabledBody(true));
   }
 
-  @Command(description = "Reverses disable.")
+  @Command(description = "Accepts an S3 key again, but nothing obtained with it.")
   int enable(@Parameters(paramLabel = "ACCESS_KEY") String name) {
     return change(name, CredentialCommandSupport.disabledBody(false));
   }
