@@ -16,9 +16,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 import software.amazon.awssdk.http.urlconnection.UrlConnectionHttpClient;
@@ -39,12 +39,14 @@ final class RunningSite implements AutoCloseable {
   private final FaultyTcpProxy line;
   private final NodeRestClient rest;
   private final NodeS3Client store;
-  private final Map<String, String> environment = new HashMap<>();
+  private final Map<String, String> environment = new ConcurrentHashMap<>();
 
-  RunningSite(Path data) throws Exception {
+  RunningSite(Path data, String... moreFlags) throws Exception {
     int s3Port = ServerProcess.freePort();
     var flags = "--tls on --http-port %d --s3-port %d".formatted(ServerProcess.freePort(), s3Port);
-    node = RunningNode.start(data, flags.split(" ", -1));
+    var all = new ArrayList<>(List.of(flags.split(" ", -1)));
+    all.addAll(List.of(moreFlags));
+    node = RunningNode.start(data, all.toArray(String[]::new));
     vertx = Vertx.vertx();
     line = new FaultyTcpProxy(vertx, s3Port);
     var https = HttpClient.newBuilder().sslContext(TestCertificates.trusting(certificate()));
