@@ -175,7 +175,7 @@ paths:
   /api/v1/replication/kept:
     get:
       operationId: listKeptVersions
-      summary: List the versions that this site has kept because its primary lacked them
+      summary: List the versions that only this site had, and the changes that a rejoin has overwritten
       tags: [replication]
       x-permission: admin
       parameters:
@@ -187,9 +187,13 @@ paths:
           in: query
           description: The value of next in the previous page
           schema: {type: integer, minimum: 0, default: 0}
+        - name: after_change
+          in: query
+          description: The value of next_change in the previous page
+          schema: {type: integer, minimum: 0, default: 0}
         - name: limit
           in: query
-          description: The size of the page
+          description: The size of the page of versions
           schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}
       responses:
         "200":
@@ -200,6 +204,8 @@ paths:
               versions: {type: array, items: {$ref: "#/components/schemas/KeptVersion"}}
               total: {type: integer, description: "In all buckets, counted up to 10,000"}
               next: {type: [integer, "null"], description: Null on the last page}
+              changes: {type: array, items: {$ref: "#/components/schemas/OverwrittenChange"}}
+              next_change: {type: [integer, "null"], description: Null on the last page of changes}
 
   /api/v1/replication/kept/discard:
     post:
@@ -220,6 +226,9 @@ paths:
                   type: string
                   pattern: "^[A-Za-z0-9._-]{1,128}$"
                   description: All of the bucket if omitted
+                changes:
+                  type: boolean
+                  description: Discards the overwritten changes instead, which ends their restrictions
                 after: {type: integer, minimum: 0, default: 0, description: The previous value of next}
               additionalProperties: false
       responses:
@@ -285,6 +294,14 @@ components:
           description: The first of the things that are not copied; only on the replica
           items: {$ref: "#/components/schemas/ImportIssue"}
         replication_change: {type: string, description: The options as the audit log records them}
+    OverwrittenChange:
+      type: object
+      properties:
+        bucket: {type: string}
+        key: {type: [string, "null"], description: Null for a setting of the bucket}
+        version_id: {type: [string, "null"]}
+        setting: {type: string, description: "Such as policy, acl or tags"}
+        former: {type: string, description: The value that this site had. Empty if it had none}
     KeptVersion:
       type: object
       properties:

@@ -467,6 +467,33 @@ class ImportIT {
   }
 
   @Test
+  void policyThatIsHeldOrCannotBeTranslatedPublishesNothing() {
+    var open =
+        """
+        {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": "*",
+         "Action": "s3:GetObject", "Resource": "arn:aws:s3:::posters/*"}]}
+        """;
+    var bucket = fill(source.bucket("posters"), 2);
+    bucket.settings.put("policy", open);
+    var id = begin(0, "posters");
+
+    bucket.settings.put("policy", "{\"Statement\": 1}");
+    run(1, "sync " + id);
+    assertThatThrownBy(() -> store.get("posters", "k1")).hasMessageContaining("403");
+    bucket.settings.put("policy", open);
+    run(0, "sync " + id);
+    assertThat(s3().getBucketPolicy(r -> r.bucket("posters")).policy()).isEqualTo(open.strip());
+
+    bucket.created = bucket.created.plusSeconds(1);
+    bucket.entries.clear();
+    bucket.settings.remove("policy");
+    bucket.add("private", "null", bytes("of the next owner"));
+    assertHeld("sync " + id, "created again");
+    assertThatThrownBy(() -> s3().getBucketPolicy(r -> r.bucket("posters")))
+        .hasMessageContaining("404");
+  }
+
+  @Test
   void bucketThatIsRecreatedDuringAPassReplacesNothing() {
     var bucket = fill(source.bucket("swapped"), 5);
     var id = begin(0, "swapped");

@@ -272,6 +272,11 @@ final class SiteModel {
   private void assertSitesAgree() throws Exception {
     replica.assertCatchesUpWith(primary);
     workload.assertAccountedFor(primary, replica);
+    assertThat(
+            new NodeDatabase(replica.node().data())
+                .query("SELECT name FROM site_bucket WHERE closed"))
+        .as("closed buckets")
+        .isEmpty();
   }
 
   /// The scan also covers the retained versions, which no client can read.

@@ -22,6 +22,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.model.S3Exception;
+import software.amazon.awssdk.services.s3.model.Tag;
 
 /// Runs the commands of the replication guide, in their order, on two sites with TLS (F6).
 @ExtendWith(NodeLogs.class)
@@ -191,13 +192,18 @@ class SiteReplicationIT {
     b.line().setMode(FaultMode.RESET);
     b.store().put("books", "late.txt", LATE);
     b.store().put("vault", "deed", LATE);
+    var shelf = Tag.builder().key("shelf").value("4").build();
+    b.s3().putObjectTagging(r -> r.bucket("books").key("novel").tagging(t -> t.tagSet(shelf)));
+    b.s3().deleteBucketPolicy(r -> r.bucket("books"));
     long storedBefore = countStoredVersions(b);
     runNextBlock();
     a.store().put("vault", "deed", LARGE);
     b.line().setMode(FaultMode.NONE);
     run(b, fillIn("replication invite --endpoint https://b.example.com:9001 > invitation.b"));
 
-    assertThat(runNextBlock()).contains("late.txt", "deed");
+    assertThat(runNextBlock()).contains("late.txt", "deed", "policy", "{\"shelf\":\"4\"}");
+    assertThatThrownBy(() -> b.s3().getBucketPolicy(r -> r.bucket("books")))
+        .hasMessageContaining("404");
     assertThat(a.tryCommand(fillIn("replication join --rejoin invitation.b")).code())
         .as("the sites would follow each other")
         .isOne();
@@ -211,6 +217,10 @@ class SiteReplicationIT {
     assertThat(b.listKept())
         .map(kept -> b.read("vault", "deed", kept.path("version_id").asText()))
         .containsExactly(LATE);
+
+    assertThat(runNextBlock()).contains("Discarded 2 changes");
+    b.assertCatchesUpWith(a);
+    assertThat(b.s3().getBucketPolicy(r -> r.bucket("books")).policy()).contains("Allow");
   }
 
   private void endReplication() throws Exception {

@@ -313,6 +313,11 @@ public final class BucketAccess {
       return KintsugiException.forbidden(
           "A replicated identity reaches only replicated buckets, and is denied " + subject);
     }
+    if (rules.isClosedByReplicationTo(principal)) {
+      return KintsugiException.forbidden(
+          "Replication has closed the bucket to the other site and its users, and denies "
+              + subject);
+    }
     if (decision == AccessDecision.DENIED_BY_ACCESS_POLICY) {
       return KintsugiException.forbidden("An access policy denies " + subject);
     }

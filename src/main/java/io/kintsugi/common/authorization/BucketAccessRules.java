@@ -6,6 +6,8 @@ import io.kintsugi.common.authorization.AccessControlList.AclPermission;
 import io.kintsugi.common.authorization.PolicyStatement.Match;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.catalog.SiteClosure;
+import io.kintsugi.contract.model.object.FormerAccess;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.contract.tree.TreeContract;
@@ -42,6 +44,7 @@ public final class BucketAccessRules {
   private final boolean isReplica;
   private final AclGeneration generation;
   private final RestoredBucket restored;
+  private final @Nullable SiteClosure closure;
 
   private BucketAccessRules(
       BucketAcl bucketAcl,
@@ -52,7 +55,9 @@ public final class BucketAccessRules {
       @Nullable Boolean namesPeers,
       boolean isReplica,
       AclGeneration generation,
-      RestoredBucket restored) {
+      RestoredBucket restored,
+      @Nullable SiteClosure closure) {
+    this.closure = closure;
     this.generation = generation;
     this.restored = restored;
     this.isReplica = isReplica;
@@ -79,13 +84,14 @@ public final class BucketAccessRules {
         null,
         false,
         AclGeneration.FIRST,
-        RestoredBucket.NEVER);
+        RestoredBucket.NEVER,
+        null);
   }
 
   /// Returns these rules for a tree, where a Deny also covers the aliases of a key.
   public BucketAccessRules forTree() {
     return new BucketAccessRules(
-        bucketAcl, policy, ownership, block, true, null, false, generation, restored);
+        bucketAcl, policy, ownership, block, true, null, false, generation, restored, null);
   }
 
   /// If the rules came from another site, they allow nothing to this site's own users, who may have
@@ -94,19 +100,49 @@ public final class BucketAccessRules {
   /// @param value false if only the ACLs of some objects came from there, and null if nothing did
   public BucketAccessRules withNamesOfPeers(@Nullable Boolean value, boolean replica) {
     return new BucketAccessRules(
-        bucketAcl, policy, ownership, block, isTree, value, replica, generation, restored);
+        bucketAcl, policy, ownership, block, isTree, value, replica, generation, restored, closure);
   }
 
   /// Adds what follows from the bucket's past.
   public BucketAccessRules withHistory(AclGeneration current, RestoredBucket restoration) {
     return new BucketAccessRules(
-        bucketAcl, policy, ownership, block, isTree, namesPeers, isReplica, current, restoration);
+        bucketAcl,
+        policy,
+        ownership,
+        block,
+        isTree,
+        namesPeers,
+        isReplica,
+        current,
+        restoration,
+        closure);
+  }
+
+  public BucketAccessRules withClosure(@Nullable SiteClosure value) {
+    return new BucketAccessRules(
+        bucketAcl,
+        policy,
+        ownership,
+        block,
+        isTree,
+        namesPeers,
+        isReplica,
+        generation,
+        restored,
+        value);
+  }
+
+  boolean isClosedByReplicationTo(Principal principal) {
+    return principal.isSite()
+        ? closure != null
+        : closure == SiteClosure.CLOSED && principal.isReplicated();
   }
 
   private boolean isUnknownToAuthor(Principal principal, Map<String, String> attributes) {
-    return namesPeers != null
-        && (namesPeers || ImportAttributes.hasAclOfPeer(attributes))
-        && (principal.isAnonymous() ? isReplica : !principal.isReplicated());
+    return closure == SiteClosure.CLOSED
+        || (namesPeers != null
+            && (namesPeers || ImportAttributes.hasAclOfPeer(attributes))
+            && (principal.isAnonymous() ? isReplica : !principal.isReplicated()));
   }
 
   public BucketAccessRules withoutPolicy() {
@@ -119,7 +155,8 @@ public final class BucketAccessRules {
         namesPeers,
         isReplica,
         generation,
-        restored);
+        restored,
+        closure);
   }
 
   public String owner() {
@@ -216,12 +253,26 @@ public final class BucketAccessRules {
     return attributes;
   }
 
-  /// Decides whether a request is allowed.
+  /// Decides whether a request is allowed. If a rejoin has overwritten the tags or the ACL of the
+  /// version, the former ones must allow it too.
   ///
   /// @param attributes those of the object version, or null if it has not been looked up
   public AccessDecision decide(AccessRequest request, @Nullable Map<String, String> attributes) {
+    var decision = decideOn(request, attributes);
+    if (attributes != null) {
+      for (var former : FormerAccess.attributesOf(attributes)) {
+        decision = decision.isAllowed() ? decideOn(request, former) : decision;
+      }
+    }
+    return decision;
+  }
+
+  private AccessDecision decideOn(AccessRequest request, @Nullable Map<String, String> attributes) {
     var principal = request.principal();
     request.evaluation().setDenial(null);
+    if (isClosedByReplicationTo(principal)) {
+      return AccessDecision.DENIED_BY_NARROWING;
+    }
     boolean granted = AccessPolicy.allows(principal, request.action().level(), request.bucket());
     if (principal.isSite()) {
       return granted && !isTree && request.action().isNeededByReplica()

@@ -22,13 +22,24 @@ public final class SiteAccessContract {
       new RpcMethod<>(
           "access.call.export-identities.v1", ExportIdentities.class, IdentitySet.class);
 
-  /// Makes the shared identities equal to the primary's, in one transaction. Fails with
-  /// INVALID_REQUEST and changes nothing if one of them is malformed.
+  /// Makes the shared identities equal to the primary's, except for what was changed here. Fails
+  /// with INVALID_REQUEST and changes nothing if one of them is malformed.
   public static final RpcMethod<IdentitySet, SkippedIdentities> APPLY_IDENTITIES =
       new RpcMethod<>(
           "access.call.apply-identities.v1", IdentitySet.class, SkippedIdentities.class, 300_000);
 
-  public record IssueSiteKey(List<String> buckets) {
+  /// Keeps the shared identities from all buckets until the next [#APPLY_IDENTITIES] succeeds,
+  /// since the primary may have revoked some.
+  public static final RpcMethod<SuspendIdentities, EmptyResponse> SUSPEND_IDENTITIES =
+      new RpcMethod<>(
+          "access.call.suspend-identities.v1", SuspendIdentities.class, EmptyResponse.class);
+
+  public record SuspendIdentities() {}
+
+  /// The request for a key.
+  ///
+  /// @param handover whether this replica takes over, so that its own identities stay its own
+  public record IssueSiteKey(List<String> buckets, boolean handover) {
     public IssueSiteKey {
       buckets = List.copyOf(buckets);
     }
@@ -41,7 +52,10 @@ public final class SiteAccessContract {
     }
   }
 
-  public record RevokeSiteKey() {}
+  /// The request to revoke the key.
+  ///
+  /// @param stops whether replication ends, so that a later invitation covers all identities
+  public record RevokeSiteKey(boolean stops) {}
 
   public record ExportIdentities(List<String> buckets) {
     public ExportIdentities {
@@ -60,15 +74,35 @@ public final class SiteAccessContract {
   /// @param id `policy/NAME`, `group/NAME`, `user/NAME` or `key/ACCESS_KEY`
   /// @param uses the ids of its policies and groups, or of a key's user
   /// @param document that of a policy, or the policy that narrows a key
+  /// @param incarnation tells it from an earlier identity of its name; null if that is unknown
   public record SharedIdentity(
       String id,
       boolean disabled,
       List<String> uses,
       @Nullable String document,
       @Nullable SharedUser user,
-      @Nullable SharedKey key) {
+      @Nullable SharedKey key,
+      @Nullable String incarnation) {
     public SharedIdentity {
       uses = List.copyOf(uses);
+    }
+
+    public SharedIdentity(
+        String id,
+        boolean disabled,
+        List<String> uses,
+        @Nullable String document,
+        @Nullable SharedUser user,
+        @Nullable SharedKey key) {
+      this(id, disabled, uses, document, user, key, null);
+    }
+
+    public SharedIdentity withDisabled(boolean value) {
+      return new SharedIdentity(id, value, uses, document, user, key, incarnation);
+    }
+
+    public SharedIdentity withIncarnation(@Nullable String value) {
+      return new SharedIdentity(id, disabled, uses, document, user, key, value);
     }
   }
 

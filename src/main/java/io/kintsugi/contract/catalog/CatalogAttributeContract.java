@@ -81,15 +81,26 @@ public final class CatalogAttributeContract {
   /// @param namesPeers true if the policy and the ACLs name the users of another site, false if
   ///   only the object ACLs that it wrote do, and otherwise null
   /// @param replica true while the bucket follows another site
+  /// @param closure null if replication keeps nobody out
   public record StoredBucketDocuments(
       String owner,
       Map<BucketDocumentKind, String> documents,
       Map<BucketDocumentKind, DocumentDigest> digests,
       @Nullable Boolean namesPeers,
-      @Nullable Boolean replica) {
+      @Nullable Boolean replica,
+      @Nullable SiteClosure closure) {
     public StoredBucketDocuments {
       documents = Map.copyOf(documents);
       digests = Map.copyOf(digests);
+    }
+
+    public StoredBucketDocuments(
+        String owner,
+        Map<BucketDocumentKind, String> documents,
+        Map<BucketDocumentKind, DocumentDigest> digests,
+        @Nullable Boolean namesPeers,
+        @Nullable Boolean replica) {
+      this(owner, documents, digests, namesPeers, replica, null);
     }
   }
 

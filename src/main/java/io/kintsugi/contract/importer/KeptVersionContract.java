@@ -7,7 +7,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Catalog RPCs for the versions that a replica has kept because its primary may never have had
-/// them.
+/// them, and for the settings that a rejoin has overwritten.
 ///
 /// A kept version is retained as by soft delete, but no purge removes it. S3 does not list it, but
 /// reads and copies it by its id.
@@ -20,6 +20,35 @@ public final class KeptVersionContract {
       new RpcMethod<>("catalog.call.list-kept.v1", ListKept.class, KeptPage.class);
   public static final RpcMethod<DiscardKept, KeptDiscarded> DISCARD_KEPT =
       new RpcMethod<>("catalog.call.discard-kept.v1", DiscardKept.class, KeptDiscarded.class);
+
+  public static final RpcMethod<ListKept, OverwrittenPage> LIST_OVERWRITTEN =
+      new RpcMethod<>("catalog.call.list-overwritten.v1", ListKept.class, OverwrittenPage.class);
+
+  /// Forgets a page of [OverwrittenChange]s, so that only the primary's settings apply. Without a
+  /// version id, that includes those of the bucket itself.
+  public static final RpcMethod<DiscardKept, KeptDiscarded> DISCARD_OVERWRITTEN =
+      new RpcMethod<>(
+          "catalog.call.discard-overwritten.v1", DiscardKept.class, KeptDiscarded.class);
+
+  /// A setting of a bucket, or the tags and the ACL of a version, that a rejoin has overwritten.
+  ///
+  /// @param key null for a setting of the bucket, like `versionId`
+  /// @param former the value that this site had; empty if it had none
+  public record OverwrittenChange(
+      String bucket,
+      @Nullable String key,
+      @Nullable String versionId,
+      String setting,
+      String former) {}
+
+  /// A page of overwritten changes, those of buckets first.
+  ///
+  /// @param next null on the last page
+  public record OverwrittenPage(List<OverwrittenChange> changes, @Nullable Long next) {
+    public OverwrittenPage {
+      changes = List.copyOf(changes);
+    }
+  }
 
   /// Takes a live version out of its key's history. Fails with FORBIDDEN if it has a compliance
   /// lock and `evenIfLocked` is false.

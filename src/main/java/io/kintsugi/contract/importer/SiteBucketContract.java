@@ -42,6 +42,12 @@ public final class SiteBucketContract {
   public static final RpcMethod<ApplySiteBucket, AppliedBucket> APPLY_SITE_BUCKET =
       new RpcMethod<>(
           "catalog.call.apply-site-bucket.v1", ApplySiteBucket.class, AppliedBucket.class);
+
+  /// Closes a replica bucket until its settings are applied again. Does nothing for another name.
+  public static final RpcMethod<CloseReplicaBucket, EmptyResponse> CLOSE_REPLICA_BUCKET =
+      new RpcMethod<>(
+          "catalog.call.close-replica-bucket.v1", CloseReplicaBucket.class, EmptyResponse.class);
+
   public static final RpcMethod<DeleteBucket, EmptyResponse> DELETE_REPLICA_BUCKET =
       new RpcMethod<>(
           "catalog.call.delete-replica-bucket.v1", DeleteBucket.class, EmptyResponse.class);
@@ -79,7 +85,8 @@ public final class SiteBucketContract {
 
   /// The replicated settings of a bucket. Its layout and its soft delete are each site's own.
   ///
-  /// @param identity tells the bucket from another one of its name on the same site
+  /// @param identity tells the bucket from another one of its name. A replica passes on that of its
+  ///   original
   /// @param owner the user whose quota applies
   /// @param documents as they are stored, including the bucket's own lifecycle rules
   public record SiteBucket(
@@ -102,10 +109,14 @@ public final class SiteBucketContract {
   /// Selects one replica bucket, or all if the name is null.
   public record ListReplicaBuckets(@Nullable String name) {}
 
-  /// The identity that each bucket's original had when it was last applied, or 0 before that.
-  public record ReplicaBuckets(Map<String, Long> identities) {
+  /// The replica buckets, by name.
+  ///
+  /// @param identities that of each original when it was last applied, or 0 before that
+  /// @param fingerprints each is `IDENTITY/DIGEST`, with a digest of the bucket's access rules
+  public record ReplicaBuckets(Map<String, Long> identities, Map<String, String> fingerprints) {
     public ReplicaBuckets {
       identities = Map.copyOf(identities);
+      fingerprints = Map.copyOf(fingerprints);
     }
   }
 
@@ -139,16 +150,21 @@ public final class SiteBucketContract {
   ///
   /// @param softDeleteSeconds the least period of a bucket that is applied for the first time
   /// @param owner replaces that of `bucket`; null or a local-only user keeps the present one
+  /// @param sharesVersions whether both buckets are known to have a version in common. One was then
+  ///   copied from the other, although their identities differ
   public record ApplySiteBucket(
-      SiteBucket bucket, long softDeleteSeconds, @Nullable String owner) {}
+      SiteBucket bucket, long softDeleteSeconds, @Nullable String owner, boolean sharesVersions) {}
 
-  /// A replica bucket that is ready for versions.
+  public record CloseReplicaBucket(String name) {}
+
+  /// A replica bucket that is ready for versions, unless it is replaced.
   ///
-  /// @param fresh whether it was created or adopted, or its original is another one than before
+  /// @param replaced whether the primary has given its name to another bucket. It was then only
+  ///   closed, and must be emptied and deleted before the settings can be applied
   /// @param locks whether it has Object Lock
   /// @param pending why a setting still differs, so that the bucket must be applied again later
   public record AppliedBucket(
-      boolean fresh, boolean encrypts, boolean locks, @Nullable String pending) {}
+      boolean replaced, boolean encrypts, boolean locks, @Nullable String pending) {}
 
   private SiteBucketContract() {}
 }

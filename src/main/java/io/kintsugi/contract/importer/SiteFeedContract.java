@@ -175,10 +175,19 @@ public final class SiteFeedContract {
   ///
   /// @param bucketCreated identifies the bucket that was read; null if there is none
   /// @param more whether keys may remain; there is at least one history then
+  /// @param fingerprint changes with the bucket's identity and access rules; null from 1.0.0-rc.3
   public record SiteHistories(
-      @Nullable Instant bucketCreated, List<SiteHistory> histories, boolean more) {
+      @Nullable Instant bucketCreated,
+      List<SiteHistory> histories,
+      boolean more,
+      @Nullable String fingerprint) {
     public SiteHistories {
       histories = List.copyOf(histories);
+    }
+
+    public SiteHistories(
+        @Nullable Instant bucketCreated, List<SiteHistory> histories, boolean more) {
+      this(bucketCreated, histories, more, null);
     }
   }
 

@@ -163,6 +163,19 @@ final class CredentialIssuer {
         SecretCipher.unwrap(keys, purpose(stored.credential()), stored.protectedSecret()), UTF_8);
   }
 
+  String encrypt(String purpose, String text) {
+    return SecretCipher.wrap(keys, purpose, text.getBytes(UTF_8));
+  }
+
+  /// Returns the empty string if the text was encrypted with another cluster key.
+  String decryptOrEmpty(String purpose, String encrypted) {
+    try {
+      return new String(SecretCipher.unwrap(keys, purpose, encrypted), UTF_8);
+    } catch (IllegalArgumentException _) {
+      return "";
+    }
+  }
+
   /// A release that would ignore the policy of a key cannot decrypt its secret.
   private static String purpose(Credential credential) {
     return purpose(credential.id(), credential.policy() != null);

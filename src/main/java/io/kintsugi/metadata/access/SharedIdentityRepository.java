@@ -118,16 +118,25 @@ record SharedIdentityRepository(
   }
 
   Future<?> apply(IdentityTransaction tx, SharedIdentityPlan plan) {
-    return SequentialFutures.forEach(plan.written(), each -> write(tx, each, each.disabled()))
+    return SequentialFutures.forEach(plan.replaced(), each -> remove(tx, each))
+        .compose(_ -> SequentialFutures.forEach(plan.written(), each -> write(tx, each)))
         .compose(_ -> tx.query(MARK, idsOf(plan.written()), SharingState.RECEIVED.label()))
-        .compose(_ -> SequentialFutures.forEach(plan.disabled(), each -> write(tx, each, true)))
+        .compose(_ -> SequentialFutures.forEach(plan.disabled(), each -> disable(tx, each)))
         .compose(_ -> SequentialFutures.forEach(plan.removed(), each -> remove(tx, each)))
+        .compose(_ -> audit(tx, "removeIdentity", plan.replaced()))
         .compose(_ -> audit(tx, "receiveIdentity", plan.written()))
         .compose(_ -> audit(tx, "disableIdentity", plan.disabled()))
         .compose(_ -> audit(tx, "removeIdentity", plan.removed()));
   }
 
-  private Future<?> write(IdentityTransaction tx, SharedIdentity next, boolean disabled) {
+  private Future<?> disable(IdentityTransaction tx, SharedIdentity old) {
+    return Kind.of(old) == Kind.KEY
+        ? tx.query("UPDATE credential SET disabled = true WHERE id = $1", nameOf(old.id()))
+        : write(tx, old.withDisabled(true));
+  }
+
+  private Future<?> write(IdentityTransaction tx, SharedIdentity next) {
+    boolean disabled = next.disabled();
     var name = nameOf(next.id());
     var policies = Kind.POLICY.usedBy(next);
     var attached = new UserIdentity(disabled, Kind.GROUP.usedBy(next), policies);
@@ -193,6 +202,11 @@ record SharedIdentityRepository(
       case POLICY, GROUP -> IdentityRepository.remove(tx, Kind.of(old).label(), name);
       case USER ->
           IdentityRepository.remove(tx, "user", name)
+              .compose(_ ->
+                  tx.query(
+                      "WITH ended AS (DELETE FROM credential WHERE user_name = $1 RETURNING *) "
+                          + CredentialRepository.REMEMBER_REVOKED,
+                      name))
               .compose(_ -> tx.query("DELETE FROM app_user WHERE name = $1", name));
       case KEY -> endLogin(tx, name, "").compose(_ -> CredentialRepository.remove(tx, name));
     };

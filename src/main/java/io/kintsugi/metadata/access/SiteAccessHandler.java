@@ -17,6 +17,7 @@ import io.kintsugi.contract.access.SiteAccessContract;
 import io.kintsugi.contract.access.SiteAccessContract.ExportIdentities;
 import io.kintsugi.contract.access.SiteAccessContract.IdentitySet;
 import io.kintsugi.contract.access.SiteAccessContract.IssueSiteKey;
+import io.kintsugi.contract.access.SiteAccessContract.RevokeSiteKey;
 import io.kintsugi.contract.access.SiteAccessContract.SharedIdentity;
 import io.kintsugi.contract.access.SiteAccessContract.SharedUser;
 import io.kintsugi.contract.access.SiteAccessContract.SiteKey;
@@ -36,8 +37,13 @@ import io.kintsugi.metadata.access.SharedIdentityPlan.Kind;
 import io.kintsugi.metadata.access.SharedIdentityPlan.StoredIdentity;
 import io.vertx.core.Future;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.SequencedMap;
+import java.util.Set;
+import java.util.UUID;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -59,9 +65,11 @@ record SiteAccessHandler(
         SiteAccessContract.ISSUE_SITE_KEY,
         request -> issue.apply(request).eventually(index::refreshAllNodes));
     bus.handle(
-        SiteAccessContract.REVOKE_SITE_KEY,
+        SiteAccessContract.REVOKE_SITE_KEY, journal.journaled(handler.announced(this::revokeKey)));
+    bus.handle(
+        SiteAccessContract.SUSPEND_IDENTITIES,
         journal.journaled(
-            handler.announced(_ -> IdentityTransaction.run(db, SiteAccessHandler::revokeKey))));
+            handler.announced(_ -> IdentityTransaction.run(db, tx -> setSuspended(tx, true)))));
     bus.handle(
         SiteAccessContract.EXPORT_IDENTITIES,
         request -> exchanges.submit(() -> journal.write(() -> export(request))));
@@ -90,10 +98,35 @@ record SiteAccessHandler(
             null);
     var stored = issuer.protect(new IssuedCredential(credential, key.secretKey()));
     return IdentityTransaction.run(
-        db, tx -> revokeKey(tx).compose(_ -> CredentialRepository.insert(tx, stored)).map(key));
+        db,
+        tx ->
+            deleteKey(tx)
+                .compose(_ ->
+                    request.handover()
+                        ? IdentityAgreementRepository.markOwn(tx).mapEmpty()
+                        : Future.succeededFuture())
+                .compose(_ -> CredentialRepository.insert(tx, stored))
+                .map(key));
   }
 
-  private static Future<EmptyResponse> revokeKey(IdentityTransaction tx) {
+  private Future<EmptyResponse> revokeKey(RevokeSiteKey request) {
+    return IdentityTransaction.run(
+        db,
+        tx ->
+            request.stops()
+                ? IdentityAgreementRepository.forgetOwn(tx).compose(_ -> deleteKey(tx))
+                : deleteKey(tx));
+  }
+
+  private static Future<EmptyResponse> setSuspended(IdentityTransaction tx, boolean value) {
+    return tx.query("SELECT suspend_shared_identities($1)", value).map(new EmptyResponse());
+  }
+
+  private IdentityAgreementRepository agreements() {
+    return new IdentityAgreementRepository(env, issuer);
+  }
+
+  private static Future<EmptyResponse> deleteKey(IdentityTransaction tx) {
     return tx.query(
             "WITH ended AS (DELETE FROM credential WHERE starts_with(id, $1) RETURNING *) "
                 + CredentialRepository.REMEMBER_REVOKED,
@@ -109,23 +142,67 @@ record SiteAccessHandler(
   }
 
   private Future<IdentitySet> export(
-      IdentityTransaction tx, Map<String, StoredIdentity> all, ExportIdentities request) {
-    var exported = new ArrayList<SharedIdentity>();
-    var first = new ArrayList<SharedIdentity>();
-    for (var each : all.values()) {
-      if (each.isShared()) {
-        exported.add(each.identity());
-      } else if (!each.withheld() && !isForOtherBuckets(each.identity(), all, request.buckets())) {
-        first.add(each.identity());
+      IdentityTransaction tx, SequencedMap<String, StoredIdentity> all, ExportIdentities request) {
+    return IdentityAgreementRepository.listOwn(tx)
+        .compose(own -> env.compute(() -> select(all, own, request.buckets())))
+        .compose(selected ->
+            agreements().read(tx, all.keySet()).compose(agreed -> send(tx, selected, agreed)));
+  }
+
+  /// Leaves out this site's own users with their keys, and its own groups and policies unless a
+  /// shared identity uses them.
+  private static List<StoredIdentity> select(
+      SequencedMap<String, StoredIdentity> all, Set<String> own, List<String> scope) {
+    var selected = new ArrayList<StoredIdentity>();
+    var used = new HashSet<String>();
+    for (var each : all.sequencedValues().reversed()) {
+      var identity = each.identity();
+      boolean stays =
+          identity.key() == null
+              ? own.contains(identity.id()) && !used.contains(identity.id())
+              : own.contains(identity.id()) || own.contains(identity.uses().getFirst());
+      if (each.isShared()
+          || !(each.withheld() || stays || isForOtherBuckets(identity, all, scope))) {
+        selected.add(each);
+        used.addAll(identity.uses());
       }
     }
-    exported.addAll(first);
-    if (exported.size() > SharedIdentityPlan.MAX_IDENTITIES) {
+    if (selected.size() > SharedIdentityPlan.MAX_IDENTITIES) {
       throw KintsugiException.conflict(
           "Cannot replicate more than %d users, groups, policies and keys. Join without --identities."
               .formatted(SharedIdentityPlan.MAX_IDENTITIES));
     }
-    return identities.markSent(tx, first).map(new IdentitySet(exported));
+    return selected.reversed();
+  }
+
+  /// An identity gets its incarnation when it is first sent.
+  private Future<IdentitySet> send(
+      IdentityTransaction tx,
+      List<StoredIdentity> selected,
+      Map<String, IdentityAgreement> agreed) {
+    var first = new ArrayList<SharedIdentity>();
+    var changed = new HashMap<String, IdentityAgreement>();
+    return env.compute(
+            () -> {
+              var exported = new ArrayList<SharedIdentity>();
+              for (var each : selected) {
+                var old = agreed.getOrDefault(each.identity().id(), IdentityAgreement.UNKNOWN);
+                var incarnation =
+                    each.isShared() ? old.incarnation() : UUID.randomUUID().toString();
+                var identity = each.identity().withIncarnation(incarnation);
+                var next = old.afterSending(identity);
+                if (!next.equals(old)) {
+                  changed.put(identity.id(), next);
+                }
+                if (!each.isShared()) {
+                  first.add(identity);
+                }
+                exported.add(identity);
+              }
+              return new IdentitySet(exported);
+            })
+        .compose(set ->
+            agreements().save(tx, changed).compose(_ -> identities.markSent(tx, first)).map(set));
   }
 
   /// Recognizes a key that has only grants, and none in the scope. The peer has no use for it.
@@ -160,11 +237,27 @@ record SiteAccessHandler(
 
   private Future<SharedIdentityPlan> store(
       IdentityTransaction tx, IdentitySet wanted, UserQuotaList quotas) {
+    var ids = new HashSet<String>();
+    wanted.identities().forEach(identity -> ids.add(identity.id()));
     return identities
         .read(tx, quotas)
-        .compose(stored ->
-            env.compute(() -> SharedIdentityPlan.of(wanted, stored, issuer::isConfiguredKey)))
-        .compose(plan -> identities.apply(tx, plan).map(plan));
+        .compose(stored -> {
+          ids.addAll(stored.keySet());
+          return agreements()
+              .read(tx, ids)
+              .compose(agreed ->
+                  env.compute(() ->
+                      SharedIdentityPlan.of(wanted, stored, agreed, issuer::isConfiguredKey)));
+        })
+        .compose(plan -> {
+          plan.removed().forEach(identity -> ids.remove(identity.id()));
+          return identities
+              .apply(tx, plan)
+              .compose(_ -> agreements().save(tx, plan.agreed()))
+              .compose(_ -> agreements().retain(tx, ids))
+              .compose(_ -> setSuspended(tx, false))
+              .map(plan);
+        });
   }
 
   private Future<UserQuotaList> listQuotas() {

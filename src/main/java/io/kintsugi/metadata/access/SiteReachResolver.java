@@ -7,17 +7,25 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import java.time.Duration;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Confines a caller to the replicated buckets if the other site has written any of its rights, or
 /// is the primary and knows its secret. All callers share one list of buckets.
+///
+/// Such a caller reaches nothing on a replica that would not learn of its revocation.
 final class SiteReachResolver {
   private static final Duration MAX_AGE = Duration.ofMillis(500);
+
+  private static final SiteReach NOTHING = new SiteReach(true, true, false, List.of());
+
+  /// @param declined whether this replica has joined without identities
+  private record SiteState(SiteReach reach, boolean declined) {}
 
   private final RuntimeEnvironment env;
   private final FeatureDatabase db;
   private SiteReach known = SiteReach.UNCONFINED;
-  private @Nullable Future<SiteReach> recent;
+  private @Nullable Future<SiteState> recent;
   private long recentStartNanos;
 
   SiteReachResolver(RuntimeEnvironment env, FeatureDatabase db) {
@@ -34,13 +42,23 @@ final class SiteReachResolver {
     }
     if (recent == null || env.nanos() - recentStartNanos >= MAX_AGE.toNanos()) {
       recentStartNanos = env.nanos();
-      recent = db.query("SELECT * FROM site_reach()").map(rows -> toReach(rows.iterator().next()));
+      recent =
+          db.query("SELECT * FROM site_reach(), site_identities()")
+              .map(rows -> rows.iterator().next())
+              .map(row -> new SiteState(toReach(row), row.getBoolean("declined")));
     }
-    return recent.map(
-        reach -> rights.withReach(received || reach.following() ? reach : SiteReach.UNCONFINED));
+    return recent.map(site -> {
+      if (received) {
+        return rights.withReach(site.declined() ? NOTHING : site.reach());
+      }
+      return rights.withReach(site.reach().following() ? site.reach() : SiteReach.UNCONFINED);
+    });
   }
 
   private SiteReach toReach(Row row) {
+    if (row.getBoolean("suspended")) {
+      return NOTHING;
+    }
     var names = IdentityRepository.names(row, "names").stream().sorted().toList();
     var reach = new SiteReach(true, row.getBoolean("following"), row.getBoolean("inverted"), names);
     known = reach.equals(known) ? known : reach;

@@ -37,6 +37,7 @@ record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule>
                   Map.entry("identity_user", new Planned()),
                   Map.entry("identity_group", new Planned()),
                   Map.entry("identity_policy", new Planned()),
+                  Map.entry("shared_identity", new Omit()),
                   Map.entry("removed_identity", new AddMissing("true")),
                   Map.entry("declared_user", new AddMissing("true")),
                   Map.entry("node_declaration", new Omit()),

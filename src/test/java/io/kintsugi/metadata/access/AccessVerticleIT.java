@@ -89,6 +89,7 @@ import io.kintsugi.contract.access.SiteAccessContract.RevokeSiteKey;
 import io.kintsugi.contract.access.SiteAccessContract.SharedIdentity;
 import io.kintsugi.contract.access.SiteAccessContract.SharedKey;
 import io.kintsugi.contract.access.SiteAccessContract.SharedUser;
+import io.kintsugi.contract.access.SiteAccessContract.SuspendIdentities;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.SetUserQuota;
 import io.kintsugi.contract.catalog.CatalogContract.UserQuotaList;
@@ -1457,13 +1458,15 @@ class AccessVerticleIT {
 
   @Test
   void siteKeyEndsWithItsSuccessorOrItsRevocation() {
-    var first = client.request(SiteAccessContract.ISSUE_SITE_KEY, new IssueSiteKey(List.of()));
-    var key = client.request(SiteAccessContract.ISSUE_SITE_KEY, new IssueSiteKey(List.of("abc")));
+    var first =
+        client.request(SiteAccessContract.ISSUE_SITE_KEY, new IssueSiteKey(List.of(), false));
+    var key =
+        client.request(SiteAccessContract.ISSUE_SITE_KEY, new IssueSiteKey(List.of("abc"), false));
     var grants = Map.of("abc", GrantLevel.READ);
     var site = new Principal(Principal.SITE_USER, key.accessKey(), List.of(), grants, null);
     assertThat(findKey(key.accessKey())).isEqualTo(new S3Key(site, key.secretKey()));
     assertFails(FailureCode.AUTH_ERROR, () -> findKey(first.accessKey()));
-    client.request(SiteAccessContract.REVOKE_SITE_KEY, new RevokeSiteKey());
+    client.request(SiteAccessContract.REVOKE_SITE_KEY, new RevokeSiteKey(false));
     assertFails(FailureCode.AUTH_ERROR, () -> findKey(key.accessKey()));
   }
 
@@ -1518,7 +1521,7 @@ class AccessVerticleIT {
     createInitial();
     createUser("boss", ADMIN);
     issue(S3_KEY, "boss", null);
-    client.request(SiteAccessContract.ISSUE_SITE_KEY, new IssueSiteKey(List.of()));
+    client.request(SiteAccessContract.ISSUE_SITE_KEY, new IssueSiteKey(List.of(), false));
     var app = issue(S3_KEY, "admin", null).credential().id();
     var login = new ChosenKey("Ann", "first-secret");
     client.request(IdentityContract.PUT_KEY_USER, new PutKeyUser(login, false, false, null));
@@ -1568,6 +1571,119 @@ class AccessVerticleIT {
     assertThat(applyIdentities(List.of(deny, disabled))).hasSize(2);
     applyIdentities(List.of());
     assertThat(findKey(key).principal().policiesOrNone().attached()).containsExactly(all);
+  }
+
+  @Test
+  void whatWasRevokedOnTheReplicaStaysSoWhateverThePrimaryChanges() throws SQLException {
+    recordQuotas();
+    becomeReplica();
+    var set = new ArrayList<SharedIdentity>();
+    for (var name : List.of("removed", "off", "narrow", "blocked", "gone", "follows")) {
+      set.add(sharedUser(name));
+      set.add(sharedKey("KEY" + name, name, GRANTS));
+    }
+    applyIdentities(set);
+    var read = Map.of("backups", GrantLevel.READ);
+    remove(S3_KEY, "KEYremoved");
+    client.request(IdentityContract.SET_KEY_DISABLED, new SetKeyDisabled("KEYoff", true));
+    client.request(AccessContract.SET_GRANTS, new SetGrants(S3_KEY, "KEYnarrow", read));
+    client.request(
+        IdentityContract.CHANGE_USER,
+        new ChangeUser("blocked", true, NameChanges.NONE, NameChanges.NONE));
+    client.request(AccessContract.REMOVE_USER, new RemoveUser("gone"));
+
+    applyIdentities(set.stream().map(each -> each.withDisabled(true)).toList());
+    assertRefused("KEYfollows");
+    assertThat(applyIdentities(set)).hasSize(6);
+    assertRefused("KEYremoved", "KEYoff", "KEYblocked", "KEYgone");
+    assertThat(findKey("KEYnarrow").principal().grants()).isEqualTo(read);
+    assertThat(findKey("KEYfollows").principal().grants()).isEqualTo(GRANTS);
+
+    set.replaceAll(each ->
+        each.key() == null
+            ? each
+            : sharedKey(
+                each.id().substring(4), each.id().substring(7), Map.of("*", GrantLevel.READ)));
+    applyIdentities(set);
+    assertRefused("KEYremoved", "KEYoff", "KEYblocked", "KEYgone", "KEYnarrow");
+    assertThat(findKey("KEYfollows").principal().grants()).containsOnlyKeys("*");
+  }
+
+  @Test
+  void rejoinKeepsRevocationsEvenIfTheirExportWasLost() throws SQLException {
+    recordQuotas();
+    createUser("app");
+    var keys =
+        Stream.generate(() -> issue(S3_KEY, "app", null).credential().id()).limit(4).toList();
+    var ofSurvivor = exportIdentities("backups");
+    remove(S3_KEY, keys.get(0));
+    client.request(IdentityContract.SET_KEY_DISABLED, new SetKeyDisabled(keys.get(1), true));
+    var read = Map.of("backups", GrantLevel.READ);
+    client.request(AccessContract.SET_GRANTS, new SetGrants(S3_KEY, keys.get(2), read));
+    exportIdentities("backups");
+
+    becomeReplica();
+    assertThat(applyIdentities(ofSurvivor)).hasSize(3);
+
+    assertRefused(keys.get(0), keys.get(1), keys.get(2));
+    assertThat(reachOf(keys.get(3))).containsExactly("backups");
+  }
+
+  @Test
+  void reusedNameGetsNothingOfTheFormerUserOrGroup() throws SQLException {
+    recordQuotas();
+    becomeReplica();
+    var all = BuiltInPolicies.DOCUMENTS.get("readwrite");
+    var team = new SharedIdentity("group/team", false, List.of(), null, null, null, "first");
+    applyIdentities(List.of(team, sharedUser("ann").withIncarnation("first")));
+    var ofAnn = issue(S3_KEY, "ann", null).credential().id();
+    createUser("local");
+    var ofLocal = issue(S3_KEY, "local", null).credential().id();
+    client.request(
+        IdentityContract.CHANGE_USER,
+        new ChangeUser("local", null, NameChanges.NONE, NameChanges.adding(List.of("team"))));
+
+    var uses = List.of("policy/readwrite");
+    var next = new SharedIdentity(team.id(), false, uses, null, null, null, "second");
+    assertThat(applyIdentities(List.of(next, sharedUser("ann").withIncarnation("second"))))
+        .singleElement()
+        .asString()
+        .contains("group/team");
+
+    assertRefused(ofAnn);
+    assertThat(findKey(ofLocal).principal().policiesOrNone().attached()).doesNotContain(all);
+  }
+
+  @Test
+  void replicaThatWouldMissARevocationLetsNoReceivedKeyIn() throws SQLException {
+    recordQuotas();
+    becomeReplica();
+    var set = List.of(sharedUser("ann"), sharedKey("ANN", "ann", GRANTS));
+    applyIdentities(set);
+    client.request(SiteAccessContract.SUSPEND_IDENTITIES, new SuspendIdentities());
+    await().until(() -> reachOf("ANN").isEmpty());
+    applyIdentities(set);
+    await().until(() -> reachOf("ANN").equals(List.of("backups")));
+    query(database, "UPDATE site SET options = '{\"identities\": false}'");
+    await().until(() -> reachOf("ANN").isEmpty());
+
+    query(database, "UPDATE access.app_user SET permissions = '{admin}'");
+    applyIdentities(List.of(sharedUser("ann")));
+    assertRefused("ANN");
+  }
+
+  @Test
+  void plannedSwitchSendsNoneOfTheSitesOwnUsers() {
+    recordQuotas();
+    createUser("own");
+    issue(S3_KEY, "admin", null);
+    client.request(SiteAccessContract.ISSUE_SITE_KEY, new IssueSiteKey(List.of(), true));
+    issue(S3_KEY, "own", null);
+    createUser("later");
+
+    assertThat(exportIdentities("backups")).map(SharedIdentity::id).containsExactly("user/later");
+    client.request(SiteAccessContract.REVOKE_SITE_KEY, new RevokeSiteKey(true));
+    assertThat(exportIdentities("backups")).hasSize(4);
   }
 
   private void becomeReplica() throws SQLException {

@@ -37,6 +37,11 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
+import io.kintsugi.contract.catalog.SiteClosure;
+import io.kintsugi.contract.importer.KeptVersionContract;
+import io.kintsugi.contract.importer.KeptVersionContract.DiscardKept;
+import io.kintsugi.contract.importer.KeptVersionContract.ListKept;
+import io.kintsugi.contract.importer.KeptVersionContract.OverwrittenChange;
 import io.kintsugi.contract.importer.SiteBucketContract;
 import io.kintsugi.contract.importer.SiteBucketContract.ApplySiteBucket;
 import io.kintsugi.contract.importer.SiteBucketContract.ExportSiteBuckets;
@@ -44,6 +49,7 @@ import io.kintsugi.contract.importer.SiteBucketContract.ListReplicaBuckets;
 import io.kintsugi.contract.importer.SiteBucketContract.SiteBucket;
 import io.kintsugi.contract.importer.SiteBucketContract.SiteBucketPage;
 import io.kintsugi.contract.model.bucket.BucketQuota;
+import io.kintsugi.contract.model.object.FormerAccess;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.retention.BucketRestoreContract;
@@ -61,6 +67,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
@@ -82,7 +89,7 @@ class ReplicaBucketIT {
       String name, long identity, Map<BucketDocumentKind, String> documents) {
     var versioning = documents.containsKey(OBJECT_LOCK) ? "Enabled" : null;
     var bucket = new SiteBucket(name, identity, "critical", versioning, TINY, "ann", documents);
-    return new ApplySiteBucket(bucket, 600, "ann");
+    return new ApplySiteBucket(bucket, 600, "ann", false);
   }
 
   private CommitObject write(String bucket, String key) {
@@ -155,8 +162,9 @@ class ReplicaBucketIT {
     catalog.call(SET_BUCKET_DOCUMENT, new SetBucketDocument(NAME, POLICY, "own"));
     catalog.sql("SELECT count(*) FROM claim_site_buckets(true, '{}')");
     become("replica");
+    long identity = export("").buckets().getFirst().identity();
     for (var policy : List.of("own", "changed")) {
-      catalog.call(APPLY_SITE_BUCKET, settings(NAME, 1, Map.of(POLICY, policy)));
+      catalog.call(APPLY_SITE_BUCKET, settings(NAME, identity, Map.of(POLICY, policy)));
       assertThat(catalog.call(GET_BUCKET_DOCUMENTS, new GetBucketDocuments(NAME)).namesPeers())
           .isEqualTo(policy.equals("changed"));
     }
@@ -178,6 +186,68 @@ class ReplicaBucketIT {
 
     assertThat(catalog.call(GET_BUCKET_DOCUMENTS, new GetBucketDocuments(NAME)).namesPeers())
         .isTrue();
+  }
+
+  private @Nullable SiteClosure closureOf(String name) {
+    return catalog.call(GET_BUCKET_DOCUMENTS, new GetBucketDocuments(name)).closure();
+  }
+
+  @Test
+  void bucketWhoseNameWasReusedIsClosedAndKeepsItsRules() {
+    become("replica");
+    catalog.createBucket("own");
+    catalog.call(APPLY_SITE_BUCKET, settings(NAME, 1, Map.of()));
+    assertThat(closureOf(NAME)).isNull();
+    assertThat(closureOf("own")).isEqualTo(SiteClosure.EXCLUDED);
+
+    var next = settings(NAME, 2, Map.of(POLICY, "{}"));
+    assertThat(catalog.call(APPLY_SITE_BUCKET, next).replaced()).isTrue();
+
+    become("primary");
+    catalog.sql("UPDATE site SET excluded = '{own}'");
+    assertThat(closureOf("own")).isEqualTo(SiteClosure.EXCLUDED);
+    assertThat(closureOf(NAME)).isEqualTo(SiteClosure.CLOSED);
+    assertThat(export("").buckets().getFirst())
+        .matches(bucket -> bucket.identity() == 1 && bucket.documents().isEmpty());
+    catalog.call(SET_BUCKET_DOCUMENT, new SetBucketDocument(NAME, POLICY, null));
+    assertThat(closureOf(NAME)).isNull();
+  }
+
+  @Test
+  void rejoinKeepsRestrictionsAndListsThemUntilTheyAreDiscarded() {
+    var policy =
+        "{\"Statement\":[{\"Effect\":\"%s\",\"Principal\":\"*\",\"Action\":\"s3:*\",\"Resource\":\"*\"}]}";
+    catalog.createBucket(NAME);
+    catalog.call(COMMIT_OBJECT, write(NAME, "k"));
+    catalog.call(
+        SET_BUCKET_DOCUMENT, new SetBucketDocument(NAME, POLICY, policy.formatted("Deny")));
+    long identity = export("").buckets().getFirst().identity();
+    catalog.sql("INSERT INTO site_position (position) VALUES ('{}')");
+    catalog.sql("SELECT count(*) FROM claim_site_buckets(true, '{}')");
+    become("replica");
+    assertThat(catalog.call(APPLY_SITE_BUCKET, settings(NAME, 1, Map.of())).replaced()).isTrue();
+
+    var wider = settings(NAME, identity, Map.of(POLICY, policy.formatted("Allow")));
+    catalog.call(APPLY_SITE_BUCKET, wider);
+    catalog.call(APPLY_SITE_BUCKET, wider);
+    var values = FormerAccess.remember(Map.of(), Map.of("acl", "bob=READ", "tag:a", "b"));
+    catalog.call(
+        SiteBucketContract.UPDATE_REPLICA_ATTRIBUTES,
+        new UpdateVersionAttributes(NAME, "k", null, List.of(), values));
+
+    assertThat(export("").buckets().getFirst().documents())
+        .isEqualTo(Map.of(POLICY, policy.formatted("Deny")));
+    var all = new ListKept(null, 0, 1);
+    assertThat(catalog.call(KeptVersionContract.LIST_OVERWRITTEN, all).changes())
+        .map(OverwrittenChange::setting)
+        .containsExactly("class", "policy", "quota", "tags", "acl");
+
+    var discard = new DiscardKept(NAME, null, 0);
+    assertThat(catalog.call(KeptVersionContract.DISCARD_OVERWRITTEN, discard).discarded())
+        .isEqualTo(5);
+    catalog.call(APPLY_SITE_BUCKET, wider);
+    assertThat(export("").buckets().getFirst().documents()).isEqualTo(wider.bucket().documents());
+    assertThat(catalog.call(KeptVersionContract.LIST_OVERWRITTEN, all).changes()).isEmpty();
   }
 
   @Test
@@ -263,24 +333,24 @@ class ReplicaBucketIT {
   }
 
   @Test
-  void recreatedBucketKeepsItsLockWhileVersionsNeedItAndReplaysToTheSameRows() throws SQLException {
+  void bucketKeepsItsLockWhileVersionsNeedItAndReplaysToTheSameRows() throws SQLException {
     become("replica");
     var lifecycle = StoredPolicyCodec.encode(RetentionPolicy.DEFAULT);
     var locked = settings(NAME, 1, Map.of(OBJECT_LOCK, "{}", POLICY, "{}", LIFECYCLE, lifecycle));
-    assertThat(catalog.call(APPLY_SITE_BUCKET, locked).fresh()).isTrue();
+    assertThat(catalog.call(APPLY_SITE_BUCKET, locked).replaced()).isFalse();
     assertThat(export("").buckets().getFirst())
         .usingRecursiveComparison()
         .ignoringFields("identity")
         .isEqualTo(locked.bucket());
     var before = catalog.call(UPDATE_BUCKET, UpdateBucket.ofSoftDelete(NAME, 900, false));
-    assertThat(catalog.call(APPLY_SITE_BUCKET, locked).fresh()).isFalse();
+    assertThat(catalog.call(APPLY_SITE_BUCKET, locked).replaced()).isFalse();
     assertThat(catalog.call(GET_BUCKET, new GetBucket(NAME)).version()).isEqualTo(before.version());
     var id = "a".repeat(32);
     catalog.call(COMMIT_OBJECT, copy(NAME, "k", id, "site"));
 
-    var plain = settings(NAME, 2, Map.of());
+    var plain = settings(NAME, 1, Map.of());
     assertThat(catalog.call(APPLY_SITE_BUCKET, plain))
-        .matches(applied -> applied.fresh() && applied.locks() && applied.pending() != null);
+        .matches(applied -> applied.locks() && applied.pending() != null);
     catalog.call(DELETE_REPLICA_OBJECTS, deletion("k", id));
     assertThat(catalog.call(APPLY_SITE_BUCKET, plain).pending()).isNull();
     assertThat(export("").buckets().getFirst())
@@ -288,7 +358,7 @@ class ReplicaBucketIT {
 
     catalog.call(DELETE_REPLICA_BUCKET, new DeleteBucket(NAME));
     assertFenced(CREATE_BUCKET, new CreateBucket(NAME, null, null, null));
-    assertThat(catalog.call(APPLY_SITE_BUCKET, locked).fresh()).isTrue();
+    assertThat(catalog.call(APPLY_SITE_BUCKET, locked).replaced()).isFalse();
     assertThat(catalog.sql("SELECT min(soft_delete_seconds) FROM bucket")).isEqualTo(900);
     assertThat(catalog.sql("SELECT count(*) FROM retained_version")).isOne();
     try (var rebuilt = new CatalogFixture(JsonObject.of("journal", true))) {

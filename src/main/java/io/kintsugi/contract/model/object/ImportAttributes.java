@@ -35,6 +35,9 @@ public final class ImportAttributes {
   /// Marks a version whose ACL the other site has replaced.
   public static final String PEER_ACL = PREFIX + "peer-acl";
 
+  /// The [FormerAccess] of a version whose tags or ACL a rejoin has overwritten.
+  public static final String FORMER = PREFIX + "former";
+
   /// For the commit only: the modification time.
   public static final String MODIFIED = PREFIX + "modified";
 

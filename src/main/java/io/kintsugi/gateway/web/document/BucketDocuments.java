@@ -45,7 +45,12 @@ public final class BucketDocuments {
     this.bucket = bucket;
     this.stored =
         new StoredBucketDocuments(
-            stored.owner(), texts, stored.digests(), stored.namesPeers(), stored.replica());
+            stored.owner(),
+            texts,
+            stored.digests(),
+            stored.namesPeers(),
+            stored.replica(),
+            stored.closure());
     this.cache = cache;
     this.failure = failure;
   }
@@ -121,6 +126,7 @@ public final class BucketDocuments {
                   ObjectOwnership.fromWireName(text(BucketDocumentKind.OWNERSHIP)),
                   block == null ? null : PublicAccessBlock.decode(block))
               .withNamesOfPeers(stored.namesPeers(), Boolean.TRUE.equals(stored.replica()))
+              .withClosure(stored.closure())
               .withHistory(
                   AclGeneration.of(text(BucketDocumentKind.ACL_GENERATION), block),
                   RestoredBucket.decode(text(BucketDocumentKind.RESTORED)));

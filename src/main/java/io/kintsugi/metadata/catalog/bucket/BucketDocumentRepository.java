@@ -14,6 +14,7 @@ import io.kintsugi.contract.catalog.CatalogAttributeContract.PublicObjects;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.StoredBucketDocuments;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.UserReference;
+import io.kintsugi.contract.catalog.SiteClosure;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -56,7 +57,8 @@ public final class BucketDocumentRepository {
       """
       SELECT n.name, found.*,
              (SELECT names_peers FROM site_bucket s WHERE s.name = n.name) AS names_peers,
-             (SELECT is_replica_bucket(s.name) FROM site_bucket s WHERE s.name = n.name) AS replica
+             (SELECT is_replica_bucket(s.name) FROM site_bucket s WHERE s.name = n.name) AS replica,
+             (SELECT site_closure(n.name) FROM site) AS closure
         FROM unnest($1::text[]) n (name), LATERAL (
         WITH owner AS (
           SELECT true AS regular FROM bucket WHERE name = n.name
@@ -145,8 +147,15 @@ public final class BucketDocumentRepository {
       }
     }
     var first = rows.getFirst();
+    var closure =
+        first.getValue("closure") instanceof String name ? SiteClosure.valueOf(name) : null;
     return new StoredBucketDocuments(
-        owner, texts, digests, first.getBoolean("names_peers"), first.getBoolean("replica"));
+        owner,
+        texts,
+        digests,
+        first.getBoolean("names_peers"),
+        first.getBoolean("replica"),
+        closure);
   }
 
   private Future<List<List<Row>>> findAll(List<String> names, List<BucketDocumentKind> kinds) {
@@ -293,10 +302,11 @@ public final class BucketDocumentRepository {
         });
   }
 
-  /// From now on, the policy and the ACLs of a former replica bucket name this site's users.
+  /// From now on, the policy and the ACLs of a former replica bucket name this site's users, and it
+  /// is no longer closed.
   static Future<Void> adoptNames(SqlConnection tx, String bucket) {
     var sql =
-        "UPDATE site_bucket SET names_peers = NULL"
+        "UPDATE site_bucket SET names_peers = NULL, closed = false"
             + " WHERE name = $1 AND names_peers IS NOT NULL AND NOT is_replica_bucket(name)";
     return Database.run(tx, sql, bucket).mapEmpty();
   }

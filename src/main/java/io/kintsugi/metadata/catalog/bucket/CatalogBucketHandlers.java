@@ -154,6 +154,11 @@ public final class CatalogBucketHandlers {
     var documents = new HashMap<>(stored.documents());
     documents.putIfAbsent(BucketDocumentKind.PUBLIC_ACCESS_BLOCK, PublicAccessBlock.INITIAL);
     return new StoredBucketDocuments(
-        stored.owner(), documents, stored.digests(), stored.namesPeers(), stored.replica());
+        stored.owner(),
+        documents,
+        stored.digests(),
+        stored.namesPeers(),
+        stored.replica(),
+        stored.closure());
   }
 }

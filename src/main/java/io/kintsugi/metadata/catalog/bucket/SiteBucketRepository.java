@@ -14,6 +14,7 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.importer.SiteBucketContract;
 import io.kintsugi.contract.importer.SiteBucketContract.AppliedBucket;
 import io.kintsugi.contract.importer.SiteBucketContract.ApplySiteBucket;
+import io.kintsugi.contract.importer.SiteBucketContract.CloseReplicaBucket;
 import io.kintsugi.contract.importer.SiteBucketContract.ExportSiteBuckets;
 import io.kintsugi.contract.importer.SiteBucketContract.ListReplicaBuckets;
 import io.kintsugi.contract.importer.SiteBucketContract.ListSiteNames;
@@ -40,6 +41,7 @@ import io.kintsugi.metadata.catalog.object.SiteWriteFence;
 import io.kintsugi.metadata.catalog.object.VersioningMode;
 import io.kintsugi.metadata.catalog.retention.RetentionPolicyRepository;
 import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
@@ -52,9 +54,12 @@ import org.jspecify.annotations.Nullable;
 
 /// Exports the settings of buckets on a primary site, and applies them on its replica.
 ///
-/// A bucket that the primary has created anew is updated in place, so its history stays in one
-/// piece. Unlike any other bucket, it can therefore lose its versioning and its Object Lock, but
-/// only once no version here depends on them.
+/// A replica bucket follows one original. If the primary has given the name to another bucket, this
+/// one is closed, and the caller empties and deletes it. What it retains stays with the deleted
+/// bucket, out of the next owner's reach.
+///
+/// After a rejoin, the original may lack the versioning or the Object Lock of its replica. Unlike
+/// any other bucket, that can therefore lose them, but only once no version depends on them.
 record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRepository buckets) {
   private static final String DOCUMENTS =
       """
@@ -69,7 +74,7 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
   /// A page ends after a MiB of documents, whose lengths PostgreSQL knows without reading them.
   private static final String EXPORT =
       """
-      %s (extract(epoch FROM created) * 1000000)::bigint AS identity FROM (
+      %s site_bucket_identity(name, created) AS identity FROM (
         SELECT b.*, sum(size) OVER (ORDER BY name) - size AS preceding_bytes, count(*) OVER () AS total
           FROM (SELECT * FROM bucket WHERE name > $3 AND is_in_site_scope(name, $1)
                    AND is_in_site_scope(name, $2) AND NOT is_excluded_bucket(name)
@@ -92,9 +97,31 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
       """;
 
   private static final String REPLICAS =
-      "identity FROM bucket b JOIN site_bucket USING (name) WHERE is_replica_bucket(name)";
+      " FROM bucket b JOIN site_bucket USING (name) WHERE is_replica_bucket(name)";
 
-  private static final String FIND = SELECT + REPLICAS + " AND name = $1";
+  private static final String FIND =
+      """
+      %s identity, site_bucket_identity(name, created) AS shared_identity, bound, closed, rejoined,
+         CASE WHEN bound = epoch_micros(created) THEN former END AS former,
+         EXISTS (SELECT FROM bucket_usage u WHERE u.bucket_id = b.bucket_id)
+           OR EXISTS (SELECT FROM object o WHERE o.bucket_id = b.bucket_id) AS used %s AND name = $1
+      """
+          .formatted(SELECT, REPLICAS);
+
+  private static final String CLOSE =
+      """
+      UPDATE site_bucket SET closed = true, names_peers = coalesce(names_peers, false)
+       WHERE name = $1 AND NOT closed AND is_replica_bucket(name)
+         AND EXISTS (SELECT FROM bucket WHERE name = $1)
+      """;
+
+  private static final String BIND =
+      """
+      UPDATE site_bucket s SET identity = $2, original = $2, bound = epoch_micros(b.created),
+             names_peers = names_peers OR $3, closed = false, rejoined = false,
+             former = nullif($4::text::jsonb, '{}')
+        FROM bucket b WHERE s.name = $1 AND b.name = $1
+      """;
 
   /// Finds a version that needs versioning if `$2`, or else one that needs Object Lock.
   private static final String FIND_DEPENDENT =
@@ -108,15 +135,16 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
 
   private static final String UPDATE =
       """
-      WITH claim AS (UPDATE site_bucket SET identity = $2, names_peers = names_peers OR $9
-                      WHERE name = $1 AND (identity <> $2 OR $9))
-      UPDATE bucket SET class = $3, versioning = $4, quota_bytes = $5, quota_objects = $6,
-             owner = coalesce($7, owner), version = version + 1,
-             soft_delete_seconds = nullif(greatest(soft_delete_seconds, $8::bigint), 0),
-             retained_since = coalesce(retained_since, CASE WHEN $8 > 0 THEN clock_timestamp() END)
+      UPDATE bucket SET class = $2, versioning = $3, quota_bytes = $4, quota_objects = $5,
+             owner = coalesce($6, owner), version = version + 1,
+             soft_delete_seconds = nullif(greatest(soft_delete_seconds, $7::bigint), 0),
+             retained_since = coalesce(retained_since, CASE WHEN $7 > 0 THEN clock_timestamp() END)
        WHERE name = $1 RETURNING
       """
           + BucketRepository.COLUMNS;
+
+  private static final String RELEASE_SETTINGS =
+      "UPDATE site_bucket SET closed = false, rejoined = false, former = NULL WHERE name = $1";
 
   /// Spares the claims whose buckets are about to be created.
   private static final String RELEASE_UNUSED =
@@ -128,7 +156,13 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
 
   /// Lifting a block, or enabling ACLs, puts rules into force that had no effect before.
   private static final List<BucketDocumentKind> ACCESS_RULES =
-      List.of(POLICY, ACL, BucketDocumentKind.PUBLIC_ACCESS_BLOCK, BucketDocumentKind.OWNERSHIP);
+      List.of(
+          POLICY,
+          ACL,
+          BucketDocumentKind.PUBLIC_ACCESS_BLOCK,
+          BucketDocumentKind.OWNERSHIP,
+          BucketDocumentKind.ACL_GENERATION,
+          BucketDocumentKind.RESTORED);
 
   private static final String PENDING =
       "The primary's bucket has no versioning or no Object Lock, but versions here still need it.";
@@ -138,6 +172,7 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
     dispatcher.handle(SiteBucketContract.LIST_REPLICA_BUCKETS, CHECK_FENCE, this::list);
     dispatcher.handle(SiteBucketContract.LIST_SITE_NAMES, CHECK_FENCE, this::listNames);
     dispatcher.handle(SiteBucketContract.APPLY_SITE_BUCKET, CHECK_FENCE, this::apply);
+    dispatcher.handle(SiteBucketContract.CLOSE_REPLICA_BUCKET, CHECK_FENCE, this::close);
     dispatcher.handle(SiteBucketContract.DELETE_REPLICA_BUCKET, JOURNAL_SYNC, this::delete);
   }
 
@@ -173,9 +208,12 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
 
   private Future<ReplicaBuckets> list(ListReplicaBuckets request) {
     var condition = request.name() == null ? " AND $1::text IS NULL" : " AND name = $1";
-    return db.query("SELECT name, " + REPLICAS + condition, request.name())
-        .map(rows -> rows.stream().collect(toMap(row -> row.getString(0), row -> row.getLong(1))))
-        .map(ReplicaBuckets::new);
+    var select = "SELECT name, identity, site_bucket_fingerprint(name, created)";
+    return db.query(select + REPLICAS + condition, request.name())
+        .map(rows ->
+            new ReplicaBuckets(
+                rows.stream().collect(toMap(row -> row.getString(0), row -> row.getLong(1))),
+                rows.stream().collect(toMap(row -> row.getString(0), row -> row.getString(2)))));
   }
 
   private Future<SiteNames> listNames(ListSiteNames request) {
@@ -191,7 +229,9 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
   }
 
   private Future<AppliedBucket> apply(ApplySiteBucket request) {
-    var unowned = new ApplySiteBucket(request.bucket(), request.softDeleteSeconds(), null);
+    var unowned =
+        new ApplySiteBucket(
+            request.bucket(), request.softDeleteSeconds(), null, request.sharesVersions());
     return db.query("SELECT WHERE is_local_only_user($1)", request.owner())
         .compose(namesakes -> createOrUpdate(namesakes.size() > 0 ? unowned : request));
   }
@@ -204,8 +244,13 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
     VersioningMode.requireValidStatus(wanted.versioning());
     return db.query(FIND, name)
         .compose(rows -> {
-          if (rows.size() > 0 && isApplied(request, toBucket(rows.iterator().next()))) {
-            return Future.succeededFuture(toApplied(wanted.documents(), false, false));
+          var found = rows.size() == 0 ? null : toReplica(rows.iterator().next());
+          if (found != null && found.isReplacedBy(request)) {
+            var replaced = new AppliedBucket(true, false, found.present().hasObjectLock(), null);
+            return close(new CloseReplicaBucket(name)).map(replaced);
+          }
+          if (found != null && found.isApplied(request)) {
+            return Future.succeededFuture(toApplied(found.present().documents(), false));
           }
           Future<?> exists = rows.size() > 0 ? Future.succeededFuture() : create(name);
           var updated = exists.compose(_ -> db.inTransaction(tx -> lockAndUpdate(tx, request)));
@@ -215,21 +260,43 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
         });
   }
 
-  private static boolean isApplied(ApplySiteBucket request, SiteBucket present) {
-    var wanted = request.bucket();
-    return wanted.identity() == present.identity()
-        && wanted.bucketClass().equals(present.bucketClass())
-        && Objects.equals(wanted.versioning(), present.versioning())
-        && wanted.quota().equals(present.quota())
-        && (request.owner() == null || request.owner().equals(present.owner()))
-        && wanted.documents().equals(present.documents());
+  private static ReplicaBucketRow toReplica(Row row) {
+    var former = new HashMap<String, String>();
+    if (row.getValue("former") instanceof JsonObject settings) {
+      settings.forEach(entry -> former.put(entry.getKey(), (String) entry.getValue()));
+    }
+    return new ReplicaBucketRow(
+        toBucket(row),
+        row.getLong("shared_identity"),
+        row.getValue("bound") != null,
+        row.getBoolean("used"),
+        row.getBoolean("closed"),
+        row.getBoolean("rejoined"),
+        former);
+  }
+
+  private Future<EmptyResponse> close(CloseReplicaBucket request) {
+    var name = BucketRepository.requireStorableName(request.name());
+    var done = Future.succeededFuture(new EmptyResponse());
+    return db.inTransaction(tx ->
+            Database.run(tx, CLOSE, name)
+                .compose(rows ->
+                    rows.rowCount() == 0
+                        ? Future.succeededFuture(false)
+                        : JournaledTables.append(tx).map(true)))
+        .compose(changed ->
+            changed
+                ? dispatcher
+                    .invalidateDocuments(name, done)
+                    .compose(dispatcher.changeLog()::awaitJournal)
+                : done);
   }
 
   private static AppliedBucket toApplied(
-      Map<BucketDocumentKind, String> documents, boolean fresh, boolean pending) {
+      Map<BucketDocumentKind, String> documents, boolean pending) {
     boolean encrypts = documents.containsKey(BucketDocumentKind.ENCRYPTION);
     boolean locks = documents.containsKey(OBJECT_LOCK);
-    return new AppliedBucket(fresh, encrypts, locks, pending ? PENDING : null);
+    return new AppliedBucket(false, encrypts, locks, pending ? PENDING : null);
   }
 
   /// Journals the claim first, so that no crash or rebuild leaves the bucket without it.
@@ -251,7 +318,7 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
             var problem = "Cannot replicate bucket " + name + ": " + obstacle + ".";
             throw KintsugiException.conflict(problem, FailureReason.BUCKET);
           }
-          return JournaledTables.append(tx);
+          return Database.run(tx, RELEASE_SETTINGS, name).compose(_ -> JournaledTables.append(tx));
         });
   }
 
@@ -262,20 +329,22 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
         .compose(_ -> Database.run(tx, FIND + " FOR UPDATE OF b", wanted.name()))
         .compose(rows -> {
           var row = BucketRepository.requireRow(rows, wanted.name());
-          var present = toBucket(row);
+          var replica = toReplica(row);
+          var present = replica.present();
           boolean losesVersioning = present.versioning() != null && wanted.versioning() == null;
           return losesVersioning || (present.hasObjectLock() && !wanted.hasObjectLock())
               ? Database.run(tx, FIND_DEPENDENT, row.getInteger("bucket_id"), losesVersioning)
-                  .compose(found -> update(tx, request, present, found.size() > 0))
-              : update(tx, request, present, /* pending= */ false);
+                  .compose(found -> update(tx, request, replica, found.size() > 0))
+              : update(tx, request, replica, /* pending= */ false);
         });
   }
 
   /// @param pending whether versioning and Object Lock must stay as they are
   private Future<AppliedBucket> update(
-      SqlConnection tx, ApplySiteBucket request, SiteBucket present, boolean pending) {
+      SqlConnection tx, ApplySiteBucket request, ReplicaBucketRow replica, boolean pending) {
     var wanted = request.bucket();
-    var documents = new HashMap<>(wanted.documents());
+    var present = replica.present();
+    var documents = new HashMap<>(replica.documentsAfter(request));
     if (pending) {
       documents.compute(OBJECT_LOCK, (_, _) -> present.documents().get(OBJECT_LOCK));
     }
@@ -287,21 +356,27 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
         .compose(_ ->
             Database.run(
                 tx,
-                UPDATE,
+                BIND,
                 wanted.name(),
                 wanted.identity(),
+                changed.stream().anyMatch(ACCESS_RULES::contains),
+                ChangeSequencer.toSortedJson(replica.formerAfter(request))))
+        .compose(_ ->
+            Database.run(
+                tx,
+                UPDATE,
+                wanted.name(),
                 wanted.bucketClass(),
                 (pending ? present : wanted).versioning(),
                 wanted.quota().maxBytes(),
                 wanted.quota().maxObjects(),
                 request.owner(),
-                present.identity() == 0 ? request.softDeleteSeconds() : 0,
-                changed.stream().anyMatch(ACCESS_RULES::contains)))
+                present.identity() == 0 ? request.softDeleteSeconds() : 0))
         .map(rows -> rows.iterator().next())
         .compose(row -> BucketRepository.logChange(tx, row, ChangeKind.BUCKET_UPDATED, Map.of()))
         .compose(_ -> sequencer.isEmpty() ? Future.succeededFuture() : sequencer.append(tx))
         .compose(_ -> JournaledTables.append(tx))
-        .map(toApplied(documents, present.identity() != wanted.identity(), pending));
+        .map(toApplied(documents, pending));
   }
 
   private Future<?> setDocument(
@@ -324,6 +399,7 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
   private Future<EmptyResponse> delete(DeleteBucket request) {
     return dispatcher
         .invalidateDocuments(request.name(), buckets.delete(request, /* byReplication= */ true))
+        .compose(done -> db.query(RELEASE_SETTINGS, request.name()).map(done))
         .compose(done -> db.query(RELEASE_UNUSED, request.name()).map(done));
   }
 }

@@ -69,6 +69,9 @@ public final class CatalogObjectHandlers {
     dispatcher.handle(KeptVersionContract.KEEP_VERSION, JOURNAL_SYNC, kept::keep);
     dispatcher.handle(KeptVersionContract.LIST_KEPT, CHECK_FENCE, kept::list);
     dispatcher.handle(KeptVersionContract.DISCARD_KEPT, JOURNAL_SYNC, kept::discard);
+    var overwritten = new OverwrittenChangeRepository(databases.general());
+    dispatcher.handle(KeptVersionContract.LIST_OVERWRITTEN, CHECK_FENCE, overwritten::list);
+    dispatcher.handle(KeptVersionContract.DISCARD_OVERWRITTEN, JOURNAL_SYNC, overwritten::discard);
   }
 
   private static void registerWrites(

@@ -121,6 +121,12 @@ final class KeptVersionRepository {
       SqlConnection tx, Row row, boolean kept, ChangeSequencer sequencer) {
     var attributes = new HashMap<>(attributesOf(row));
     attributes.compute(ImportAttributes.KEPT, (_, _) -> kept ? "" : null);
+    return setAttributes(tx, row, attributes, sequencer);
+  }
+
+  /// Replaces the attributes of a version whose row is locked, whatever its bucket's quota.
+  static Future<Row> setAttributes(
+      SqlConnection tx, Row row, Map<String, String> attributes, ChangeSequencer sequencer) {
     var id = SqlIds.hex(row.getUUID("version_id"));
     var change =
         new AttributesSet(row.getString("bucket"), row.getString("key"), id, attributes, null);

@@ -49,6 +49,7 @@ public final class KeyRepository {
           Map.entry("access.credential", "secret"),
           Map.entry("access.node_declaration", "content"),
           Map.entry("access.revoked_credential", "secret"),
+          Map.entry("access.shared_identity", "rights"),
           Map.entry("access.user_password", "hash"),
           Map.entry("alert.channel", "secrets"),
           Map.entry("import_task", "credentials"),

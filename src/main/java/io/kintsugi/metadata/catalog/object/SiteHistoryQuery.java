@@ -81,14 +81,15 @@ final class SiteHistoryQuery {
             throw KintsugiException.unavailable("The catalog was rebuilt or rolled back");
           }
           var sql =
-              "SELECT bucket_id, created FROM bucket WHERE name = $1 AND require_bucket($1)"
-                  + " AND NOT is_excluded_bucket(name)";
+              "SELECT bucket_id, created, site_bucket_fingerprint(name, created) FROM bucket"
+                  + " WHERE name = $1 AND require_bucket($1) AND NOT is_excluded_bucket(name)";
           return Database.run(tx, sql, request.bucket());
         })
         .compose(rows -> {
           var bucket = rows.stream().findFirst();
           int id = bucket.map(row -> row.getInteger(0)).orElse(-1);
           var created = bucket.map(row -> row.getOffsetDateTime(1).toInstant()).orElse(null);
+          var fingerprint = bucket.map(row -> row.getString(2)).orElse(null);
           boolean range = request.keys().isEmpty();
           var listed =
               range
@@ -98,7 +99,7 @@ final class SiteHistoryQuery {
               readFirst(tx, id, keys, PAGE_BYTES)
                   .map(found -> {
                     boolean more = found.size() < keys.size() || (range && keys.size() == MAX_KEYS);
-                    return new SiteHistories(created, found, more);
+                    return new SiteHistories(created, found, more, fingerprint);
                   }));
         });
   }

@@ -2,6 +2,7 @@ package io.kintsugi.storage.importer.pass;
 
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.common.authorization.NarrowerRules;
 import io.kintsugi.common.authorization.PublicAccessBlock;
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.common.throttle.TaskLimiter;
@@ -109,6 +110,7 @@ final class BucketPreparation {
   Future<BucketContext> run(boolean reports) {
     return new SourceSettingsReader(pass, name, source, minio)
         .read()
+        .recover(cause -> restrictPolicy(KintsugiException.from(cause)))
         .compose(settings -> {
           settings.notes().forEach(note -> issues.add(Map.entry(ImportIssueCode.SETTING, note)));
           unanswered.addAll(settings.unanswered());
@@ -135,6 +137,47 @@ final class BucketPreparation {
           }
           return context;
         });
+  }
+
+  /// The source may have tightened a policy that it now withholds, or sends in a form that cannot
+  /// be translated. The imported one then loses its Allow statements, or denies everything, until a
+  /// pass can read it. Always fails with the cause.
+  private <T> Future<T> restrictPolicy(KintsugiException cause) {
+    if (!pass.writes() || !cause.is(FailureCode.INVALID_REQUEST)) {
+      return Future.failedFuture(cause);
+    }
+    var subject = BucketDocumentKind.POLICY.storedName();
+    return load()
+        .compose(_ -> {
+          var present = local.getOrDefault(subject, "");
+          var own = claim;
+          if (bucket == null
+              || own == null
+              || !own.importId().equals(pass.row().id())
+              || !bucket.created().equals(own.bucketCreated())
+              || !digest(present).equals(own.settings().getOrDefault(subject, ""))) {
+            return Future.succeededFuture();
+          }
+          var other = PolicyTranslator.isRefusal(cause) ? PolicyTranslator.denyAll(name) : "";
+          var text = narrower(BucketDocumentKind.POLICY, other);
+          var settings = new HashMap<>(own.settings());
+          settings.put(subject, digest(text));
+          var next = new BucketClaim(name, own.importId(), own.bucketCreated(), settings, false);
+          var save = new SaveBucketClaim(next, pass.env().epoch());
+          return text.equals(present)
+              ? Future.succeededFuture()
+              : write(subject, text)
+                  .compose(_ -> pass.request(CatalogImportContract.SAVE_BUCKET_CLAIM, save));
+        })
+        .compose(_ -> Future.failedFuture(cause));
+  }
+
+  /// Returns the bucket's document with the restrictions of another one.
+  private String narrower(BucketDocumentKind kind, String other) {
+    var present = local.getOrDefault(kind.storedName(), "");
+    return NarrowerRules.of(
+            name, present.isEmpty() ? Map.of() : Map.of(kind, present), Map.of(kind, other))
+        .getOrDefault(kind, "");
   }
 
   private boolean has(BucketDocumentKind kind) {
@@ -303,7 +346,25 @@ final class BucketPreparation {
     // New versions may depend on the permanent settings.
     return !imported.containsKey(subject) || (!exists && PERMANENT.contains(subject))
         ? replace(subject, text)
-        : catchUp.changeSetting(() -> replace(subject, text), () -> imported.put(subject, KEPT));
+        : catchUp
+            .changeSetting(() -> replace(subject, text), () -> imported.put(subject, KEPT))
+            .compose(_ -> addRestrictions(subject, text).mapEmpty());
+  }
+
+  /// The settings of a bucket that was created again are held, but its new objects are copied. The
+  /// former bucket's rules must not publish them.
+  private Future<?> addRestrictions(String subject, String text) {
+    for (var kind : List.of(BucketDocumentKind.POLICY, BucketDocumentKind.PUBLIC_ACCESS_BLOCK)) {
+      if (subject.equals(kind.storedName())) {
+        var merged = narrower(kind, text);
+        if (!merged.equals(local.getOrDefault(subject, ""))) {
+          boolean kept = KEPT.equals(imported.get(subject));
+          return replace(subject, merged)
+              .onSuccess(_ -> imported.put(subject, kept ? KEPT : digest(merged)));
+        }
+      }
+    }
+    return Future.succeededFuture();
   }
 
   private Future<?> replace(String subject, String text) {

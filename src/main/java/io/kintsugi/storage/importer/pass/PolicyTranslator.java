@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.authorization.BucketPolicyParser;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.storage.importer.source.ImportFailures;
 import io.vertx.core.json.DecodeException;
 import io.vertx.core.json.JsonArray;
@@ -11,6 +12,7 @@ import io.vertx.core.json.JsonObject;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -24,6 +26,7 @@ final class PolicyTranslator {
       Pattern.compile("aws:(username|userid|principal)", Pattern.CASE_INSENSITIVE);
 
   private static final String PRINCIPAL_TYPE = "aws:PrincipalType";
+  private static final String UNTRANSLATED = "untranslated";
 
   /// MinIO accepts 20 KiB, but returns a policy in a longer notation.
   private static final int MAX_POLICY_BYTES = 32 * 1024;
@@ -45,18 +48,36 @@ final class PolicyTranslator {
   /// @param anonymousOnly whether the source applies the policy only to anonymous requests
   static Translation translate(String bucket, String text, boolean anonymousOnly) {
     if (text.getBytes(StandardCharsets.UTF_8).length > MAX_POLICY_BYTES) {
-      throw ImportFailures.issue(
-          ImportIssueCode.REFUSED,
-          "Its policy exceeds the limit of " + MAX_POLICY_BYTES + " bytes.");
+      throw refusal("Its policy exceeds the limit of " + MAX_POLICY_BYTES + " bytes.");
     }
     try {
       return new PolicyTranslator(bucket, new JsonObject(text), anonymousOnly).translate(text);
     } catch (DecodeException | ClassCastException | IllegalArgumentException e) {
-      throw ImportFailures.issue(
-              ImportIssueCode.REFUSED,
-              "Its policy is malformed, and may deny what would be allowed here.")
+      throw refusal("Its policy is malformed, and may deny what would be allowed here.")
           .withCause(e);
     }
+  }
+
+  private static KintsugiException refusal(String message) {
+    return ImportFailures.issue(ImportIssueCode.REFUSED, message)
+        .withDetails(Map.of(UNTRANSLATED, "policy"));
+  }
+
+  /// Returns whether [#translate] has thrown this.
+  static boolean isRefusal(KintsugiException failure) {
+    return failure.detail(UNTRANSLATED) != null;
+  }
+
+  static String denyAll(String bucket) {
+    return JsonObject.of(
+            "Version", "2012-10-17", "Statement", JsonArray.of(denyAllStatement(bucket)))
+        .encode();
+  }
+
+  private static JsonObject denyAllStatement(String bucket) {
+    var arn = "arn:aws:s3:::" + bucket;
+    return JsonObject.of("Effect", "Deny", "Principal", "*", "Action", "s3:*")
+        .put("Resource", JsonArray.of(arn, arn + "/*"));
   }
 
   private Translation translate(String text) {
@@ -127,10 +148,7 @@ final class PolicyTranslator {
       change = "applies to everyone, without a condition";
     }
     if (findProblem(stricter) != null) {
-      var arn = "arn:aws:s3:::" + bucket;
-      stricter =
-          JsonObject.of("Effect", "Deny", "Principal", "*", "Action", "s3:*")
-              .put("Resource", JsonArray.of(arn, arn + "/*"));
+      stricter = denyAllStatement(bucket);
       change = "denies everything";
     }
     omissions.add(name + " (Deny) now " + change + ": " + problem + ".");

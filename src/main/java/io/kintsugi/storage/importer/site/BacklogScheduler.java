@@ -12,6 +12,7 @@ import io.kintsugi.contract.importer.SiteBacklogContract.BacklogOutcome;
 import io.kintsugi.contract.importer.SiteBacklogContract.TakeBacklog;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.UntrustedText;
+import io.kintsugi.storage.importer.site.BucketApplier.OpenBucket;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -78,7 +79,7 @@ final class BacklogScheduler {
     this.feed = feed;
     this.buckets = buckets;
     this.identities = identities;
-    keys = new KeyApplier(replica, buckets);
+    keys = new KeyApplier(replica, buckets, identities);
   }
 
   /// Returns a recent failure that was not confined to its entry, such as a full pool.
@@ -168,18 +169,27 @@ final class BacklogScheduler {
     var bucket = entry.item().bucket();
     return bucket.isEmpty()
         ? replica.listBuckets("").compose(_ -> identities.apply())
-        : buckets.apply(bucket);
+        : identities.awaitApplied().compose(_ -> buckets.apply(bucket, entry.item().since()));
   }
 
   private Future<BacklogOutcome> compare(BacklogEntry entry, FeedState state) {
+    var bucket = entry.item().bucket();
+    return buckets
+        .open(bucket)
+        .compose(open ->
+            open.isReplaced()
+                ? buckets.whileWriting(bucket, () -> keys.removeAbandoned(entry, open))
+                : compare(entry, open, state));
+  }
+
+  private Future<BacklogOutcome> compare(BacklogEntry entry, OpenBucket open, FeedState state) {
     var bucket = entry.item().bucket();
     if (state.isCrowded().test(bucket)) {
       return Future.succeededFuture(
           new BacklogOutcome(entry, BacklogOutcomes.MAX_RETRY.toMillis()));
     }
     return buckets
-        .open(bucket)
-        .compose(open -> buckets.isUnreplicated(bucket, open.gone()))
+        .isUnreplicated(bucket, open.gone())
         .compose(unreplicated ->
             unreplicated
                 ? Future.succeededFuture(BacklogOutcomes.done(entry, state))

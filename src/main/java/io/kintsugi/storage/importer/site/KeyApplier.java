@@ -3,6 +3,7 @@ package io.kintsugi.storage.importer.site;
 import io.kintsugi.common.throttle.TaskLimiter;
 import io.kintsugi.contract.importer.ImportContract.ImportIssue;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.kintsugi.contract.importer.SiteBacklogContract.AbsenceRule;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogEntry;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogItem;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogLane;
@@ -15,6 +16,7 @@ import io.kintsugi.storage.importer.source.ImportFailures;
 import io.kintsugi.storage.importer.source.SourceBucket;
 import io.kintsugi.storage.importer.source.SourceVersion;
 import io.vertx.core.Future;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -33,6 +35,12 @@ final class KeyApplier {
   record KeyBatch(
       List<BacklogOutcome> settled, Map<BacklogEntry, ReplicatedKey> pending, boolean heavy) {}
 
+  /// How long an entry waits for the bucket that has had its bucket's name to be deleted.
+  private static final long REPLACEMENT_DELAY_MILLIS = Duration.ofSeconds(1).toMillis();
+
+  private static final int ABANDONED_KEYS = 200;
+  private static final int CONCURRENT_REMOVALS = 8;
+
   private final TaskLimiter feedTransfers = new TaskLimiter(BucketContext.LARGE_TRANSFERS);
 
   /// Enough to keep the line busy while some transfers commit or wait for their first byte.
@@ -40,14 +48,33 @@ final class KeyApplier {
 
   private final ReplicaContext replica;
   private final BucketApplier buckets;
+  private final IdentityApplier identities;
 
-  KeyApplier(ReplicaContext replica, BucketApplier buckets) {
+  KeyApplier(ReplicaContext replica, BucketApplier buckets, IdentityApplier identities) {
+    this.identities = identities;
     this.replica = replica;
     this.buckets = buckets;
   }
 
-  /// Reads the histories for entries of one bucket, on both sites.
+  /// Reads the histories for entries of one bucket, on both sites. The restrictions that came
+  /// before them are applied first.
   Future<KeyBatch> prepare(List<BacklogEntry> entries, FeedState state) {
+    var bucket = entries.getFirst().item().bucket();
+    var waiting = entries.stream().map(KeyApplier::postpone);
+    return identities
+        .awaitApplied()
+        .compose(_ -> buckets.open(bucket))
+        .compose(open ->
+            open.isReplaced()
+                ? Future.succeededFuture(new KeyBatch(waiting.toList(), Map.of(), false))
+                : read(entries, state));
+  }
+
+  private static BacklogOutcome postpone(BacklogEntry entry) {
+    return new BacklogOutcome(entry, REPLACEMENT_DELAY_MILLIS);
+  }
+
+  private Future<KeyBatch> read(List<BacklogEntry> entries, FeedState state) {
     var bucket = entries.getFirst().item().bucket();
     var keys = entries.stream().map(entry -> entry.item().key()).toList();
     var done = entries.stream().map(entry -> BacklogOutcomes.done(entry, state));
@@ -55,7 +82,8 @@ final class KeyApplier {
         .readKeys(bucket, keys, state.cursor())
         .compose(page ->
             buckets
-                .isUnreplicated(bucket, !page.exists())
+                .openFor(bucket, page.fingerprint())
+                .compose(_ -> buckets.isUnreplicated(bucket, !page.exists()))
                 .map(unreplicated ->
                     unreplicated
                         ? new KeyBatch(done.toList(), Map.of(), false)
@@ -91,18 +119,29 @@ final class KeyApplier {
         && missing.stream().anyMatch(each -> each.sizeBytes() >= BucketContext.LARGE_BYTES)) {
       return Future.succeededFuture(BacklogOutcomes.moved(entry, BacklogLane.LARGE));
     }
-    var issue = new AtomicReference<@Nullable ImportIssue>();
     return buckets
         .open(item.bucket())
-        .compose(open -> {
-          if (!open.versioned()
-              && missing.stream().anyMatch(each -> !each.id().equals(SourceVersion.NULL_ID))) {
-            throw ImportFailures.issue(
-                ImportIssueCode.CHANGED, "Its bucket has no versioning yet.");
-          }
-          return key.synchronize(
-              contextOf(item, open, issue), new ReplicaRules(item.absence(), item.lane()));
-        })
+        .compose(open ->
+            open.isReplaced()
+                ? Future.succeededFuture(postpone(entry))
+                : buckets.whileWriting(
+                    item.bucket(), () -> synchronize(entry, key, missing, open, state)));
+  }
+
+  private Future<BacklogOutcome> synchronize(
+      BacklogEntry entry,
+      ReplicatedKey key,
+      List<SourceVersion> missing,
+      OpenBucket open,
+      FeedState state) {
+    if (!open.versioned()
+        && missing.stream().anyMatch(each -> !each.id().equals(SourceVersion.NULL_ID))) {
+      throw ImportFailures.issue(ImportIssueCode.CHANGED, "Its bucket has no versioning yet.");
+    }
+    var item = entry.item();
+    var issue = new AtomicReference<@Nullable ImportIssue>();
+    return key.synchronize(
+            contextOf(item, open, issue), new ReplicaRules(item.absence(), item.lane()))
         .map(_ -> {
           CrashPoint.SITE_KEY_COPIED.hit();
           var reported = issue.get();
@@ -115,6 +154,39 @@ final class KeyApplier {
           }
           var suspects = missing.isEmpty() ? key.comparison().source() : missing;
           return BacklogOutcomes.skipped(entry, lateSince(item, suspects, state), reported);
+        });
+  }
+
+  /// Removes a page of versions from a bucket whose name the primary has given to another. They are
+  /// kept unless the feed has reported the deletion. The entry's comparison then starts over.
+  Future<BacklogOutcome> removeAbandoned(BacklogEntry entry, OpenBucket open) {
+    var old = entry.item();
+    var item = BacklogItem.ofBucket(old.lane(), old.bucket(), old.since(), old.absence());
+    var again = new BacklogEntry(entry.id(), entry.revision(), item, entry.attempts(), null);
+    var absence = item.absence() == AbsenceRule.SPARE ? AbsenceRule.KEEP : item.absence();
+    var rules = new ReplicaRules(absence, BacklogLane.CHANGED);
+    var issue = new AtomicReference<@Nullable ImportIssue>();
+    var context = contextOf(item, open, issue);
+    return replica
+        .readAbandoned(item.bucket(), ABANDONED_KEYS)
+        .compose(page -> {
+          var keys = page.keys().values().stream().flatMap(Optional::stream).toList();
+          if (keys.size() < page.keys().size()) {
+            context.report(ImportIssueCode.REFUSED, null, null, "A key has too many versions.");
+          }
+          return TaskLimiter.forEach(
+                  keys, CONCURRENT_REMOVALS, key -> key.synchronize(context, rules))
+              .map(page.keys().size());
+        })
+        .map(count -> {
+          if (count < ABANDONED_KEYS) {
+            buckets.forget(item.bucket());
+          }
+          var reported = issue.get();
+          if (reported != null) {
+            return BacklogOutcomes.skipped(again, item.since(), reported);
+          }
+          return count == 0 ? postpone(again) : new BacklogOutcome(again, 0L);
         });
   }
 

@@ -12,6 +12,7 @@ import io.kintsugi.contract.importer.SiteBacklogContract;
 import io.kintsugi.contract.importer.SiteBacklogContract.AddBacklog;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogItem;
 import io.kintsugi.contract.importer.SiteBucketContract.ExportSiteBuckets;
+import io.kintsugi.contract.importer.SiteBucketContract.SiteBucket;
 import io.kintsugi.contract.importer.SiteBucketContract.SiteBucketPage;
 import io.kintsugi.contract.importer.SiteFeedContract;
 import io.kintsugi.contract.importer.SiteFeedContract.FeedCursor;
@@ -35,9 +36,11 @@ import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /// What the parts of one [SiteFollower] share: its connections, its backlog, and its view of the
 /// buckets and keys on both sites.
@@ -51,11 +54,13 @@ final class ReplicaContext {
   /// @param keys maps a key to empty if its history is too long on either site
   /// @param exists whether the primary has the bucket
   /// @param heavy whether the histories take so much memory that only few such pages may be held
+  /// @param fingerprint that of the primary's bucket when the keys were read, if it is known
   record ComparedKeys(
       SequencedMap<String, Optional<ReplicatedKey>> keys,
       boolean exists,
       boolean more,
-      boolean heavy) {}
+      boolean heavy,
+      @Nullable String fingerprint) {}
 
   final LeaseTerm term;
   final SiteFollower.Link link;
@@ -158,25 +163,58 @@ final class ReplicaContext {
   /// Returns the replicated buckets of both sites, or only those that this one lacks.
   Future<List<String>> listBucketNames(boolean all) {
     var names = new TreeSet<String>();
-    int[] listed = {0};
-    return PagingLoop.<String, SiteBucketPage>forEach(
-            after -> listBuckets(Objects.requireNonNullElse(after, "")),
-            SiteBucketPage::next,
-            page -> {
-              listed[0] += Math.max(1, page.buckets().size());
-              if (listed[0] > MAX_BUCKETS) {
-                throw SiteProblemCode.INVALID_RESPONSE.toException(
-                    "The primary lists more than " + MAX_BUCKETS + " buckets.");
-              }
-              page.buckets().forEach(bucket -> names.add(bucket.name()));
-              return Future.succeededFuture();
-            })
+    return forEachBucket(bucket -> names.add(bucket.name()))
         .compose(_ -> buckets.list(null))
         .map(local -> all ? names.addAll(local.keySet()) : names.removeAll(local.keySet()))
         .map(_ -> names.stream().filter(this::covers).toList());
   }
 
-  Future<ComparedKeys> readKeys(String bucket, List<String> keys, FeedCursor cursor) {
+  /// Visits the primary's buckets, off the event loop.
+  Future<?> forEachBucket(Consumer<SiteBucket> action) {
+    int[] listed = {0};
+    return PagingLoop.<String, SiteBucketPage>forEach(
+        after -> listBuckets(Objects.requireNonNullElse(after, "")),
+        SiteBucketPage::next,
+        page -> {
+          listed[0] += Math.max(1, page.buckets().size());
+          if (listed[0] > MAX_BUCKETS) {
+            throw SiteProblemCode.INVALID_RESPONSE.toException(
+                "The primary lists more than " + MAX_BUCKETS + " buckets.");
+          }
+          return term.compute(
+                  () -> {
+                    page.buckets().forEach(action);
+                    return page;
+                  })
+              .mapEmpty();
+        });
+  }
+
+  /// Returns whether the primary's bucket has a version of one of the first keys here.
+  Future<Boolean> sharesVersions(String bucket) {
+    return listFirstKeys(bucket, SiteFeedContract.MAX_KEYS)
+        .compose(keys ->
+            keys.isEmpty()
+                ? Future.succeededFuture(false)
+                : readKeys(bucket, keys, null)
+                    .map(page ->
+                        page.keys().values().stream()
+                            .flatMap(Optional::stream)
+                            .anyMatch(key -> !key.comparison().copies().isEmpty())));
+  }
+
+  /// Reads the first keys of a bucket that the primary no longer has.
+  Future<ComparedKeys> readAbandoned(String bucket, int max) {
+    return listFirstKeys(bucket, max)
+        .compose(keys -> pair(bucket, keys, new SiteHistories(null, List.of(), false), false));
+  }
+
+  private Future<List<String>> listFirstKeys(String bucket, int max) {
+    return copy.request(CatalogImportContract.LIST_KEYS, new ListKeys(bucket, "", null, max))
+        .map(KeyPage::keys);
+  }
+
+  Future<ComparedKeys> readKeys(String bucket, List<String> keys, @Nullable FeedCursor cursor) {
     return client
         .histories(new ReadSiteHistories(bucket, keys, "", cursor))
         .compose(page ->
@@ -231,7 +269,8 @@ final class ReplicaContext {
           }
           boolean heavy = bytes > LIGHT_KEY_BYTES * keys.size();
           return Future.succeededFuture(
-              new ComparedKeys(pairs, page.bucketCreated() != null, more, heavy));
+              new ComparedKeys(
+                  pairs, page.bucketCreated() != null, more, heavy, page.fingerprint()));
         });
   }
 }

@@ -45,6 +45,11 @@ record ReplicaRules(AbsenceRule absence, BacklogLane lane) implements RemovalRul
     return absence == AbsenceRule.SPARE && loss != Loss.OVERWRITTEN;
   }
 
+  /// Returns whether clients may have changed tags and ACLs here, as before a rejoin.
+  boolean keepsAccess() {
+    return absence == AbsenceRule.KEEP_LOCKED;
+  }
+
   /// Returns whether the primary may have missed changes, so that every lock here binds.
   boolean bindsLocks() {
     return absence == AbsenceRule.KEEP || absence == AbsenceRule.KEEP_LOCKED;

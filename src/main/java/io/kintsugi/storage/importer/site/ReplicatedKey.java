@@ -11,6 +11,7 @@ import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.SiteBucketContract;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteHistory;
+import io.kintsugi.contract.model.object.FormerAccess;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.ObjectRetention;
 import io.kintsugi.contract.model.object.VersionAttributes;
@@ -66,16 +67,16 @@ final class ReplicatedKey {
     var source = comparison.source();
     return SequentialFutures.forEach(
             source.stream().filter(this::hasOtherAttributes).toList(),
-            each ->
-                bucket.attempt(
-                    key, each.id(), () -> updateAttributes(bucket, each, rules.bindsLocks())))
+            each -> bucket.attempt(key, each.id(), () -> updateAttributes(bucket, each, rules)))
         .compose(_ ->
             new KeySynchronizer(bucket, key, source, local, spared.keySet(), rules)
                 .run()
                 .mapEmpty());
   }
 
-  private Future<?> updateAttributes(BucketContext bucket, SourceVersion version, boolean keeps) {
+  private Future<?> updateAttributes(
+      BucketContext bucket, SourceVersion version, ReplicaRules rules) {
+    boolean keeps = rules.bindsLocks();
     var context = bucket.context();
     var id = requireNonNull(comparison.copyOf(version)).versionId();
     var wanted = requireNonNull(version.attributes());
@@ -89,7 +90,9 @@ final class ReplicatedKey {
                 "It has a legal hold or retention here that the primary lacks. Set the same there.";
             bucket.report(ImportIssueCode.CONFLICT, key, version.id(), message);
           }
-          return values;
+          return rules.keepsAccess()
+              ? FormerAccess.remember(head.info().attributes(), values)
+              : values;
         })
         .compose(values ->
             context.request(

@@ -4,6 +4,7 @@ import static io.kintsugi.core.Arguments.require;
 
 import io.kintsugi.common.authorization.BucketAcl;
 import io.kintsugi.common.authorization.BucketPolicyParser;
+import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.common.journal.StoredPolicyCodec;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
@@ -13,6 +14,7 @@ import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.SiteBucketContract;
 import io.kintsugi.contract.importer.SiteBucketContract.AppliedBucket;
 import io.kintsugi.contract.importer.SiteBucketContract.ApplySiteBucket;
+import io.kintsugi.contract.importer.SiteBucketContract.CloseReplicaBucket;
 import io.kintsugi.contract.importer.SiteBucketContract.ExportSiteBuckets;
 import io.kintsugi.contract.importer.SiteBucketContract.ListReplicaBuckets;
 import io.kintsugi.contract.importer.SiteBucketContract.ReplicaBuckets;
@@ -32,6 +34,8 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Map;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Checks the bucket settings that a primary sends, and has the catalog apply them.
@@ -59,10 +63,14 @@ record SiteBuckets(RuntimeEnvironment env, Duration softDelete, boolean identiti
     require(page.next() == null || advances, "the list of buckets does not advance");
   }
 
-  /// Creates or updates a replica bucket. Fails with an issue if that bucket must be skipped.
-  Future<AppliedBucket> apply(SiteBucket bucket) {
+  /// Creates or updates a replica bucket. Fails with an issue if that bucket must be skipped, and
+  /// then closes it, because the settings may have restricted it.
+  ///
+  /// @param sharesVersions see [ApplySiteBucket]
+  Future<AppliedBucket> apply(SiteBucket bucket, boolean sharesVersions) {
     var owner = identities ? bucket.owner() : null;
-    return env.compute(() -> new ApplySiteBucket(validate(bucket), softDelete.toSeconds(), owner))
+    return env.compute(() ->
+            new ApplySiteBucket(validate(bucket), softDelete.toSeconds(), owner, sharesVersions))
         .compose(request -> checkCors(bucket.documents().get(BucketDocumentKind.CORS)).map(request))
         .compose(request -> env.bus().request(SiteBucketContract.APPLY_SITE_BUCKET, request))
         .recover(cause -> {
@@ -71,7 +79,37 @@ record SiteBuckets(RuntimeEnvironment env, Duration softDelete, boolean identiti
               failure.is(FailureCode.CONFLICT) || failure.is(FailureCode.QUOTA_EXCEEDED)
                   ? ImportFailures.issue(ImportIssueCode.CONFLICT, failure.text())
                   : cause);
-        });
+        })
+        .recover(cause ->
+            ImportFailures.issueOf(KintsugiException.from(cause)) == null
+                ? Future.failedFuture(cause)
+                : close(bucket.name()).compose(_ -> Future.failedFuture(cause)));
+  }
+
+  Future<?> close(String name) {
+    return env.bus().request(SiteBucketContract.CLOSE_REPLICA_BUCKET, new CloseReplicaBucket(name));
+  }
+
+  /// Returns what the SQL function `site_bucket_fingerprint` does on the primary.
+  static String fingerprintOf(SiteBucket bucket) {
+    var digests =
+        Stream.of(
+                BucketDocumentKind.ACL,
+                BucketDocumentKind.ACL_GENERATION,
+                BucketDocumentKind.OWNERSHIP,
+                BucketDocumentKind.POLICY,
+                BucketDocumentKind.PUBLIC_ACCESS_BLOCK,
+                BucketDocumentKind.RESTORED)
+            .filter(bucket.documents()::containsKey)
+            .map(kind ->
+                kind.storedName() + Digests.sha256Hex(bucket.documents().getOrDefault(kind, "")));
+    return bucket.identity() + "/" + Digests.sha256Hex(digests.collect(Collectors.joining()));
+  }
+
+  Future<Map<String, String>> listFingerprints() {
+    return env.bus()
+        .request(SiteBucketContract.LIST_REPLICA_BUCKETS, new ListReplicaBuckets(null))
+        .map(ReplicaBuckets::fingerprints);
   }
 
   private Future<?> checkCors(@Nullable String text) {
@@ -101,7 +139,7 @@ record SiteBuckets(RuntimeEnvironment env, Duration softDelete, boolean identiti
     int maxBytes =
         switch (kind) {
           case LIFECYCLE -> 2 << 20;
-          case POLICY, ACL, CORS, TAGGING -> 256 << 10;
+          case POLICY, ACL, CORS, TAGGING, RESTORED -> 256 << 10;
           default -> CatalogAttributeContract.MAX_SHORT_BYTES;
         };
     require(text.getBytes(StandardCharsets.UTF_8).length <= maxBytes, kind.storedName());

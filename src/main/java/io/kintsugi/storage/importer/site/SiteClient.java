@@ -102,7 +102,8 @@ final class SiteClient {
         || JsonCodec.encode(request).length > SiteFeedContract.MAX_REQUEST_BYTES) {
       var half = keys.subList(0, keys.size() / 2);
       return histories(new ReadSiteHistories(request.bucket(), half, "", request.cursor()))
-          .map(page -> new SiteHistories(page.bucketCreated(), page.histories(), true));
+          .map(page ->
+              new SiteHistories(page.bucketCreated(), page.histories(), true, page.fingerprint()));
     }
     return call("histories", request, SiteHistories.class, page -> check(request, page));
   }

@@ -186,7 +186,9 @@ public final class SiteCoordinator {
     return withOwnCertificate
         .apply(given)
         .compose(address ->
-            bus.request(SiteAccessContract.ISSUE_SITE_KEY, new IssueSiteKey(row.buckets()))
+            bus.request(
+                    SiteAccessContract.ISSUE_SITE_KEY,
+                    new IssueSiteKey(row.buckets(), row.role() == REPLICA))
                 .map(key -> new SourceCredentials(key.accessKey(), key.secretKey(), null))
                 .map(key ->
                     new SiteInvitation(
@@ -195,7 +197,11 @@ public final class SiteCoordinator {
   }
 
   private Future<Void> revokeKey() {
-    return bus.request(SiteAccessContract.REVOKE_SITE_KEY, new RevokeSiteKey()).mapEmpty();
+    return revokeKey(/* stops= */ false);
+  }
+
+  private Future<Void> revokeKey(boolean stops) {
+    return bus.request(SiteAccessContract.REVOKE_SITE_KEY, new RevokeSiteKey(stops)).mapEmpty();
   }
 
   private Future<Void> join(JoinSite request) {
@@ -301,7 +307,8 @@ public final class SiteCoordinator {
         var row = requireRole("stop replication", "Promote it first.", NONE, PRIMARY, DEMOTED);
         yield row.role() == NONE
             ? Future.succeededFuture()
-            : revokeKey().compose(_ -> site.save(newRow(NONE, List.of(), row.options(), false)));
+            : revokeKey(/* stops= */ true)
+                .compose(_ -> site.save(newRow(NONE, List.of(), row.options(), false)));
       }
       case PAUSE, RESUME -> pauseOrResume(request);
     };

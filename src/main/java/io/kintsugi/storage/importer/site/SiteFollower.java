@@ -123,7 +123,7 @@ final class SiteFollower {
     this.term = term;
     replica = new ReplicaContext(term, connector, link);
     buckets = new BucketApplier(replica);
-    identities = new IdentityApplier(replica);
+    identities = new IdentityApplier(replica, buckets);
     scheduler = new BacklogScheduler(replica, this::feed, buckets, identities);
     summaryExpiryNanos = term.nanos();
   }
@@ -254,7 +254,7 @@ final class SiteFollower {
           active = !items.isEmpty();
           items.stream()
               .filter(item -> item.lane() == BacklogLane.SETTINGS)
-              .forEach(item -> buckets.forget(item.bucket()));
+              .forEach(this::forgetSettings);
           return replica.write(
               SiteBacklogContract.ADD_BACKLOG,
               new AddBacklog(items, replica.paused(), stored, next, term.epoch()));
@@ -266,6 +266,14 @@ final class SiteFollower {
           var pause = behind > 0 ? GATHER.dividedBy(10) : GATHER;
           return changes.state() == CursorState.VALID ? pause : SHORT_WAIT;
         });
+  }
+
+  private void forgetSettings(BacklogItem item) {
+    if (item.bucket().isEmpty()) {
+      identities.forget();
+    } else {
+      buckets.forget(item.bucket());
+    }
   }
 
   private void follow(String stored, FeedCursor cursor, Instant upTo) {

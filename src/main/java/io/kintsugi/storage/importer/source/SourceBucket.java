@@ -311,6 +311,14 @@ public final class SourceBucket {
                 || (tagCount.isEmpty()
                     && (countsTags || response.header("server").startsWith("MinIO"))));
     return (untagged ? Future.succeededFuture() : readTags(version, attributes))
+        .map(_ -> {
+          // A policy may depend on the tags, so the version is not copied without them.
+          if (attributes.isEmpty() && tagCount.matches("[1-9]\\d*")) {
+            throw ImportFailures.issue(
+                ImportIssueCode.UNREADABLE, "It has tags, but the source did not send them.");
+          }
+          return attributes;
+        })
         .compose(_ -> readRetention(version, response, attributes))
         .compose(_ -> readLegalHold(version, response, attributes))
         .map(_ -> SourceMetadata.of(response, attributes));

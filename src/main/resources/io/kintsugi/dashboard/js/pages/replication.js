@@ -196,10 +196,37 @@ function KeptVersions() {
     <//>`;
 }
 
+const CHANGE_WARNING = 'Only the settings of the primary will apply, which may give more users access.';
+
+const CHANGE_COLUMNS = [
+  ['Subject', (row) => html`<span class="name">${row.bucket}${row.key != null && `/${visibleName(row.key)}`}</span><${Detail}>${row.setting}<//>`, 'subject'],
+  ['This site had', (row) => html`<span class="name">${row.former.slice(0, 200) || 'None'}</span>`],
+  ['', ({ bucket, version_id: version }) => html`
+    <${ConfirmButton} label="Discard" title=${version ? 'Discard the changes of this version?' : 'Discard all changes in this bucket?'}
+      action=${() => discard({ bucket, version_id: version ?? undefined, changes: true })} done="Discarded">${CHANGE_WARNING}<//>`,
+  'row-actions'],
+];
+
+function OverwrittenChanges() {
+  const [after, setAfter] = useState(0);
+  const kept = useResource(url`/api/v1/replication/kept?limit=1&after_change=${after}`);
+  const { changes = [], next_change: next } = kept.data ?? {};
+  return (changes.length > 0 || after > 0) && html`
+    <${Card} title="Changes that a rejoin has overwritten" id="overwritten">
+      <${Table} rows=${changes} columns=${CHANGE_COLUMNS} rowKey=${(row) => `${row.bucket}/${row.version_id}/${row.setting}/${row.former}`} />
+      <footer>
+        <${Detail}>Their restrictions apply here until you discard them. To keep one, first make the same change on the primary.<//>
+        ${after > 0 && html`<${ActionButton} action=${() => setAfter(0)}>First page<//>`}
+        ${next != null && html`<${ActionButton} action=${() => setAfter(next)}>Next page<//>`}
+      </footer>
+    <//>`;
+}
+
 export function ReplicationPage() {
   const site = useResource('/api/v1/replication', [], POLL_MILLIS);
   return html`
     <${PageHeader} title="Replication" subtitle="A second site that is seconds behind">${site.data && html`<${SiteActions} site=${site.data} />`}<//>
     <${Loaded} resource=${site}>${(data) => html`<${SiteReport} site=${data} />`}<//>
-    <${KeptVersions} />`;
+    <${KeptVersions} />
+    <${OverwrittenChanges} />`;
 }

@@ -10,6 +10,10 @@ import io.kintsugi.contract.access.SiteAccessContract;
 import io.kintsugi.contract.access.SiteAccessContract.IdentitySet;
 import io.kintsugi.contract.access.SiteAccessContract.SkippedIdentities;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.StoredBucketDocuments;
+import io.kintsugi.contract.catalog.SiteClosure;
 import io.kintsugi.contract.importer.CatalogImportContract;
 import io.kintsugi.contract.importer.CatalogImportContract.ListKeys;
 import io.kintsugi.contract.importer.ImportContract;
@@ -17,9 +21,12 @@ import io.kintsugi.contract.importer.ImportContract.HoldDecision;
 import io.kintsugi.contract.importer.ImportContract.ImportSource;
 import io.kintsugi.contract.importer.ImportContract.SourceCredentials;
 import io.kintsugi.contract.importer.KeptVersionContract;
+import io.kintsugi.contract.importer.KeptVersionContract.KeptVersion;
 import io.kintsugi.contract.importer.KeptVersionContract.ListKept;
 import io.kintsugi.contract.importer.ReplicationContract.SiteProgress;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
+import io.kintsugi.contract.importer.SiteBucketContract;
+import io.kintsugi.contract.importer.SiteBucketContract.ExportSiteBuckets;
 import io.kintsugi.contract.importer.SiteBucketContract.SiteBucket;
 import io.kintsugi.contract.importer.SiteBucketContract.SiteBucketPage;
 import io.kintsugi.contract.importer.SiteFeedContract;
@@ -33,6 +40,7 @@ import io.kintsugi.contract.importer.SiteFeedContract.SiteChanges;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteHistories;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteHistory;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteVersion;
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.bucket.BucketQuota;
 import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.contract.object.CorsContract;
@@ -83,6 +91,9 @@ class SiteFollowerIT {
   private final List<String> downloads = new CopyOnWriteArrayList<>();
   private CursorState nextState = CursorState.VALID;
   private long identityChanges;
+  private volatile boolean suspended;
+  private long identity;
+  private Map<BucketDocumentKind, String> documents = Map.of();
   private boolean silent;
   private final LeaseTerm term = acquireLease();
   private final SiteFollower follower = connect();
@@ -152,12 +163,12 @@ class SiteFollowerIT {
                             : List.of(
                                 new SiteBucket(
                                     BUCKET,
-                                    1,
+                                    identity,
                                     "critical",
                                     null,
                                     new BucketQuota(null, null),
                                     null,
-                                    Map.of())),
+                                    documents)),
                         List.of(),
                         null);
               };
@@ -207,6 +218,15 @@ class SiteFollowerIT {
             new ReadSiteHistories(BUCKET, List.of(), "", null))
         .histories()
         .forEach(history -> primary.put(history.key(), history));
+    var all = new ExportSiteBuckets(List.of(), List.of(), "");
+    identity =
+        catalog.call(SiteBucketContract.EXPORT_SITE_BUCKETS, all).buckets().getFirst().identity();
+    catalog.bus.handle(
+        SiteAccessContract.SUSPEND_IDENTITIES,
+        _ -> {
+          suspended = true;
+          return Future.succeededFuture(new EmptyResponse());
+        });
     catalog.sql("SELECT count(*) FROM claim_site_buckets(true, '{}')");
     catalog.sql("INSERT INTO site (id, role) VALUES ('b', 'replica')");
     onLoop(() -> SiteFollower.reset(term, START, false).map(true));
@@ -271,13 +291,67 @@ class SiteFollowerIT {
     var quota = new BucketQuota(null, null);
     for (var kind : List.of(BucketDocumentKind.CORS, BucketDocumentKind.ENCRYPTION)) {
       var bucket = new SiteBucket("bad", 1, "critical", null, quota, null, Map.of(kind, "<x"));
-      assertThat(onLoop(() -> buckets.apply(bucket).map("").otherwise(Throwable::toString)))
+      assertThat(onLoop(() -> buckets.apply(bucket, false).map("").otherwise(Throwable::toString)))
           .containsIgnoringCase(kind.storedName())
           .contains("valid");
     }
 
     change(() -> identityChanges = 20_000);
     awaitStatus(status -> String.valueOf(status.problem()).contains("too often"));
+    assertThat(suspended).isTrue();
+  }
+
+  private StoredBucketDocuments localDocuments() {
+    return catalog.call(
+        CatalogAttributeContract.GET_BUCKET_DOCUMENTS, new GetBucketDocuments(BUCKET));
+  }
+
+  @Test
+  void versionsOfAFormerBucketAreKeptApartFromTheNextOneOfItsName() {
+    assertCaughtUp("abcdefghijkl", 0);
+    change(() -> {
+      identity++;
+      primary.clear();
+      nextState = CursorState.TOO_OLD;
+    });
+    awaitStatus(_ -> catalog.sql("SELECT count(*) FROM bucket") == 2);
+
+    assertCaughtUp("", 12);
+    assertThat(catalog.call(KeptVersionContract.LIST_KEPT, new ListKept(null, 0, 99)).versions())
+        .map(KeptVersion::bucket)
+        .allMatch(label -> label.startsWith(BUCKET + "~"));
+    assertThat(localDocuments().closure()).isNull();
+  }
+
+  @Test
+  void fingerprintOfTheSettingsEqualsThatOfTheHistories() {
+    onLoop(follower::stop);
+    for (var kind : BucketDocumentKind.values()) {
+      var insert = "INSERT INTO bucket_document (bucket, kind, content) VALUES ('%s', '%s', 'ä')";
+      if (kind != BucketDocumentKind.LIFECYCLE) {
+        catalog.sql(insert.formatted(BUCKET, kind.storedName()));
+      }
+    }
+    var all = new ExportSiteBuckets(List.of(), List.of(), "");
+    var bucket = catalog.call(SiteBucketContract.EXPORT_SITE_BUCKETS, all).buckets().getFirst();
+    var read = new ReadSiteHistories(BUCKET, List.of(), "", null);
+
+    assertThat(catalog.call(SiteFeedContract.READ_SITE_HISTORIES, read).fingerprint())
+        .isEqualTo(SiteBuckets.fingerprintOf(bucket));
+  }
+
+  @Test
+  void keyWaitsForSettingsThatTheFeedHasNotReportedAndInvalidOnesCloseTheBucket() {
+    assertCaughtUp("abcdefghijkl", 0);
+    change(() -> {
+      documents = Map.of(BucketDocumentKind.POLICY, "unreadable");
+      write("secret", 1);
+    });
+
+    awaitStatus(status -> String.valueOf(status.problem()).contains("settings are invalid"));
+
+    assertThat(downloads).isEmpty();
+    assertThat(localDocuments().closure()).isEqualTo(SiteClosure.CLOSED);
   }
 
   @Test

@@ -8,6 +8,7 @@ import io.kintsugi.contract.importer.KeptVersionContract;
 import io.kintsugi.contract.importer.KeptVersionContract.DiscardKept;
 import io.kintsugi.contract.importer.KeptVersionContract.KeptVersion;
 import io.kintsugi.contract.importer.KeptVersionContract.ListKept;
+import io.kintsugi.contract.importer.KeptVersionContract.OverwrittenChange;
 import io.kintsugi.contract.importer.ReplicationContract;
 import io.kintsugi.contract.importer.ReplicationContract.ControlSite;
 import io.kintsugi.contract.importer.ReplicationContract.GetSite;
@@ -47,6 +48,7 @@ public record ReplicationResource(MessageBus bus) {
           "force",
           "bucket",
           "version_id",
+          "changes",
           "confirm_deletions",
           "keep_copies");
 
@@ -143,11 +145,22 @@ public record ReplicationResource(MessageBus bus) {
         request.query(query ->
             new ListKept(
                 query.text("bucket"), query.requiredLong("after"), query.requiredInt("limit")));
-    return bus.request(KeptVersionContract.LIST_KEPT, list)
-        .map(page -> {
+    long afterChange = request.query(query -> query.requiredLong("after_change"));
+    var kept = bus.request(KeptVersionContract.LIST_KEPT, list);
+    var overwritten =
+        bus.request(
+            KeptVersionContract.LIST_OVERWRITTEN,
+            new ListKept(list.bucket(), afterChange, list.max()));
+    return Future.all(kept, overwritten)
+        .map(_ -> {
+          var page = kept.result();
           var versions = page.versions().stream().map(ReplicationResource::toJson).toList();
+          var changes = overwritten.result().changes().stream().map(ReplicationResource::toJson);
           return RestResponse.data(
-              JsonObject.of("versions", versions, "total", page.total()).put("next", page.next()));
+              JsonObject.of("versions", versions, "total", page.total())
+                  .put("next", page.next())
+                  .put("changes", changes.toList())
+                  .put("next_change", overwritten.result().next()));
         });
   }
 
@@ -158,7 +171,10 @@ public record ReplicationResource(MessageBus bus) {
                 body.requiredText("bucket"),
                 body.text("version_id"),
                 requireNonNullElse(body.longValue("after"), 0L)));
-    return bus.request(KeptVersionContract.DISCARD_KEPT, discard)
+    boolean changes = request.body(body -> body.isSet("changes"));
+    return bus.request(
+            changes ? KeptVersionContract.DISCARD_OVERWRITTEN : KeptVersionContract.DISCARD_KEPT,
+            discard)
         .map(page ->
             JsonObject.of("discarded", page.discarded(), "locked", page.locked())
                 .put("next", page.next()));
@@ -200,6 +216,15 @@ public record ReplicationResource(MessageBus bus) {
                 : JsonObject.of("code", problem.code().label(), "message", problem.message()))
         .put("held_buckets", progress.heldBuckets())
         .put("issues", progress.issues().stream().map(ImportResource::toJson).toList());
+  }
+
+  private static JsonObject toJson(OverwrittenChange change) {
+    return new JsonObject()
+        .put("bucket", change.bucket())
+        .put("key", change.key())
+        .put("version_id", change.versionId())
+        .put("setting", change.setting())
+        .put("former", change.former());
   }
 
   private static JsonObject toJson(KeptVersion version) {

@@ -8,6 +8,8 @@ import io.kintsugi.contract.importer.KeptVersionContract;
 import io.kintsugi.contract.importer.KeptVersionContract.KeptDiscarded;
 import io.kintsugi.contract.importer.KeptVersionContract.KeptPage;
 import io.kintsugi.contract.importer.KeptVersionContract.KeptVersion;
+import io.kintsugi.contract.importer.KeptVersionContract.OverwrittenChange;
+import io.kintsugi.contract.importer.KeptVersionContract.OverwrittenPage;
 import io.kintsugi.contract.importer.ReplicationContract;
 import io.kintsugi.contract.importer.ReplicationContract.IssuedInvitation;
 import io.kintsugi.contract.importer.ReplicationContract.JoinSite;
@@ -79,11 +81,18 @@ class ReplicationResourceTest extends RestFixture {
     var version = new KeptVersion("b~1", "k", "v", 1, null, STATUS.now(), STATUS.now(), false);
     stubs.stub(ReplicationContract.GET_SITE_STATUS, _ -> STATUS);
     stubs.stub(KeptVersionContract.LIST_KEPT, _ -> new KeptPage(List.of(version), 1, null));
+    var change = new OverwrittenChange("b", null, null, "policy", "");
+    stubs.stub(
+        KeptVersionContract.LIST_OVERWRITTEN, _ -> new OverwrittenPage(List.of(change), null));
+    stubs.stub(KeptVersionContract.DISCARD_OVERWRITTEN, _ -> new KeptDiscarded(2, 0, null));
     stubs.stub(KeptVersionContract.DISCARD_KEPT, _ -> new KeptDiscarded(1, 0, null));
     stubs.respondWith(ReplicationContract.GET_SITE_ROW, new StoredSite(STATUS.site(), null));
 
     assertThat(call("GET", "", null).getInstant("now")).isEqualTo(STATUS.now());
     assertThat(call("GET", "/kept", null).getJsonArray("versions")).hasSize(1);
+    assertThat(call("GET", "/kept", null).getJsonArray("changes")).hasSize(1);
+    var discarded = call("POST", "/kept/discard", "{\"bucket\": \"b\", \"changes\": true}");
+    assertThat(discarded.getInteger("discarded")).isEqualTo(2);
     call("POST", "/kept/discard", "{\"bucket\": \"b~1\"}");
     assertThat(client.get("/status/health").data().encode())
         .contains("complete only up to 1970-01-01T00:00:00Z", "versions-kept");
