@@ -17,9 +17,12 @@ import io.kintsugi.contract.metadata.JournalContract;
 import io.kintsugi.contract.metadata.JournalContract.SyncJournal;
 import io.kintsugi.contract.node.MemberContract;
 import io.kintsugi.contract.node.MemberContract.NodeStopping;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ClosePacks;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.BuildVersion;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.ProcessIdentity;
@@ -230,13 +233,37 @@ public final class KintsugiNode {
         key.generateIfMissing(deployer.isRunning("catalog") ? bus() : null);
         keyRing();
       }
-      deployer.deploy(entry, config, cancelled);
+      try {
+        deployer.deploy(entry, config, cancelled);
+      } catch (StartupException e) {
+        throw explainByOrigins(e);
+      }
       runStepAfter(entry.name(), key);
     }
     if (!factory.offline() && !config.setup().isEmpty() && !deployer.isRunning("access")) {
       throw new StartupException(
           "Declared buckets and users need the verticle access in " + config.verticlesFile());
     }
+  }
+
+  /// A new store cannot start while all its origins wait for a risk to be accepted, because it has
+  /// nowhere to write its journal.
+  private StartupException explainByOrigins(StartupException failure) {
+    if (cancelled.isComplete() || !deployer.isRunning("origin")) {
+      return failure;
+    }
+    var origins = NodeStatusReader.listOrigins(bus());
+    var held =
+        origins.stream()
+            .filter(origin ->
+                origin.marker() == MarkerState.NEW && origin.health() == HealthStatus.UNHEALTHY)
+            .findFirst();
+    return held.isEmpty() || origins.stream().anyMatch(OriginState::owned)
+        ? failure
+        : new StartupException(
+            "Cannot create the store: no origin can be used. Origin %s: %s"
+                .formatted(held.get().id(), held.get().reason()),
+            failure);
   }
 
   /// Does what must precede the gateways, so that a client that waits only for the port finds its

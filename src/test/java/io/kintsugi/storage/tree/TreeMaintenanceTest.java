@@ -298,7 +298,8 @@ class TreeMaintenanceTest extends TreeMaintenanceFixture {
     verify();
     assertThat(text("b", "d/k")).isEqualTo("text");
 
-    createTree(EQUAL, new Source("a", "", 10), new Source("b", "", 20));
+    putTree(ConflictPolicy.PRIORITY, EQUAL, new Source("a", "", 10), new Source("b", "", 20));
+    verify();
     awaitCondition(() -> text("a", "d/k").equals("text"));
     assertThat(text("b", "d/k")).isEqualTo("text");
   }

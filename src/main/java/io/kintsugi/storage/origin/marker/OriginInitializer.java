@@ -223,7 +223,7 @@ public final class OriginInitializer {
     return findUnacceptedRisk(attempt)
         .map(found ->
             found.map(finding ->
-                "%s To use it as it is, run 'kintsugi origins replace %s --accept-risk %s'"
+                "%1$s To use it as it is, run 'kintsugi origins replace %2$s --accept-risk %3$s', or start with that option"
                     .formatted(finding.text(), liveConfig.id(), riskOf(finding).label())))
         .otherwise(cause ->
             Optional.of("its risks cannot be checked: " + KintsugiException.from(cause).text()));

@@ -42,7 +42,7 @@ class HostileSmbServerIT {
   @TempDir static Path directory;
   private static SambaServer plainServer;
   private static SambaServer encryptingServer;
-  private volatile SambaServer server = plainServer;
+  private volatile SambaServer server;
 
   private ServerSocket proxy;
   private volatile Consumer<ByteBuffer> tamper = _ -> {};
@@ -63,6 +63,7 @@ class HostileSmbServerIT {
 
   @BeforeEach
   void startProxy() throws IOException {
+    server = plainServer;
     proxy = new ServerSocket(0, 0, InetAddress.getLoopbackAddress());
     Thread.startVirtualThread(() -> {
       try {
@@ -133,7 +134,7 @@ class HostileSmbServerIT {
   void trafficIsEncryptedWheneverTheServerCan() throws Exception {
     for (boolean serverEncrypts : new boolean[] {true, false}) {
       var seen = new CopyOnWriteArrayList<String>();
-      tamper = packet -> seen.add(new String(packet.array(), StandardCharsets.ISO_8859_1));
+      tamper = packet -> seen.add(StandardCharsets.ISO_8859_1.decode(packet).toString());
       try (var driver = driver(serverEncrypts)) {
         assertThat(driver.readSmall("x", 4)).asString().isEqualTo("true");
         assertThat(seen.stream().noneMatch(packet -> packet.endsWith("true")))
