@@ -69,12 +69,15 @@ final class IdentityRestorePlanner {
     return new IdentityRestorePlanner(saved, current, plan, replica, locksOut).planAll(now);
   }
 
-  /// Returns whether a name that both have stands for the same user. A declared user is whoever the
-  /// configuration names.
+  /// Returns whether a name that both have stands for the same user. A new store creates its
+  /// declared users before it can be restored, and these count as the saved ones.
   static boolean isSameUser(IdentityRows saved, IdentityRows current, String name) {
-    return name.equals(Principal.ADMIN_USER)
-        || (saved.has(Table.DECLARED, name) && current.has(Table.DECLARED, name))
-        || isSameRow(saved.get(Table.USER, name), current.get(Table.USER, name));
+    var admin = Principal.ADMIN_USER;
+    return name.equals(admin)
+        || isSameRow(saved.get(Table.USER, name), current.get(Table.USER, name))
+        || (saved.has(Table.DECLARED, name)
+            && current.has(Table.DECLARED, name)
+            && !isSameRow(saved.get(Table.USER, admin), current.get(Table.USER, admin)));
   }
 
   static boolean isSameRow(JsonObject saved, JsonObject current) {

@@ -19,7 +19,7 @@ record PolicyStatements(List<JsonObject> allows, List<JsonObject> denies) {
   private static final String VERSION = "Version";
 
   static PolicyStatements of(@Nullable String document) {
-    return ofAll(Stream.ofNullable(document).toList());
+    return ofAll(document == null ? List.of() : List.of(document));
   }
 
   static PolicyStatements ofAll(Collection<String> documents) {
@@ -127,8 +127,10 @@ record PolicyStatements(List<JsonObject> allows, List<JsonObject> denies) {
   }
 
   private static List<Object> toList(@Nullable Object value) {
-    return value instanceof JsonArray array
-        ? array.stream().toList()
-        : Stream.ofNullable(value).toList();
+    return switch (value) {
+      case null -> List.of();
+      case JsonArray array -> array.stream().toList();
+      default -> List.of(value);
+    };
   }
 }

@@ -149,8 +149,9 @@ final class SchemaTables {
   /// Returns saved rows as [#read] would, whatever time zone they were written in.
   private String normalize(TableDump table) throws SQLException {
     var sql =
-        "SELECT coalesce(json_agg(t), '[]') FROM json_populate_recordset(NULL::%s, ?::json) t";
-    return strings(sql.formatted(qualify(table.name())), table.json()).getFirst();
+        "SELECT coalesce(json_agg(t), '[]') FROM json_populate_recordset(NULL::%s, ?::json) t"
+            .formatted(qualify(table.name()));
+    return strings(sql, table.json()).getFirst();
   }
 
   /// Inserts rows, or changes some columns of those that exist.
