@@ -45,7 +45,7 @@ class MessageCompatibilityTest {
           "DatabaseReplacer$State",
           "BrowserSessionCodec$Content",
           "IamFollowPlan$SourceState",
-          "NodeDeclarations$Content",
+          "NodeDeclarations$StoredDeclaration",
           "Notification",
           "PolicyDocuments$StoredHealPolicy",
           "PolicyDocuments$StoredObjectLock",

@@ -54,7 +54,9 @@ final class IamFollowPlan {
   /// The columns that tie a user or key to a source.
   ///
   /// @param accessKey its name at the source
-  record Link(String accessKey, @Nullable String source, @Nullable SourceState state) {}
+  /// @param declared whether the configuration declares the user too
+  record Link(
+      String accessKey, @Nullable String source, @Nullable SourceState state, boolean declared) {}
 
   /// A change for the audit log.
   ///
@@ -129,14 +131,16 @@ final class IamFollowPlan {
       return false;
     }
     var key = stored.credential();
-    if (request.source().equals(link.source() == null ? key.createdBy() : link.source())) {
-      return true;
-    }
     var entry = findEntry(key.id());
+    boolean sameSecret =
+        entry != null && issuer.hasSecret(stored, entry.path("secretKey").asText(""));
+    if (request.source().equals(link.source() == null ? key.createdBy() : link.source())) {
+      // 1.0.0-rc.3 has left no record if a declaration replaced the secret.
+      return link.source() != null || !link.declared() || entry == null || sameSecret;
+    }
     return (link.source() == null || request.firstPass())
-        && entry != null
-        && key.description().equals(IamImportPlan.descriptionOf(entry))
-        && issuer.hasSecret(stored, entry.path("secretKey").asText(""));
+        && sameSecret
+        && key.description().equals(IamImportPlan.descriptionOf(requireNonNull(entry)));
   }
 
   private @Nullable JsonNode findEntry(String accessKey) {
@@ -403,10 +407,10 @@ final class IamFollowPlan {
 
   /// Without a state the row stops following, so a later one of its name at the source is another.
   private void record(String table, String column, String id, @Nullable SourceState state) {
-    var sql = "UPDATE %s SET import_source = $2, import_state = $3 WHERE %s = $1";
     steps.add(tx ->
         tx.query(
-            sql.formatted(table, column),
+            "UPDATE %s SET import_source = $2, import_state = $3 WHERE %s = $1"
+                .formatted(table, column),
             id,
             state == null ? "" : request.source(),
             state == null ? null : JsonCodec.encodeToString(state)));

@@ -31,10 +31,12 @@ final class IamFollower {
   /// The other site decides on what it has sent.
   private static final String SELECT_LINKS =
       """
-      SELECT true AS is_user, name, coalesce(%s, name) AS access_key, import_source, import_state
+      SELECT true AS is_user, name, coalesce(%s, name) AS access_key, import_source, import_state,
+             false AS declared
         FROM app_user WHERE shared IS DISTINCT FROM 'received'
       UNION ALL
-      SELECT false, id, id, import_source, import_state FROM credential
+      SELECT false, id, id, import_source, import_state, user_name IN (SELECT name FROM declared_user)
+        FROM credential
        WHERE kind = 's3-key' AND shared IS DISTINCT FROM 'received'
       """
           .formatted(UserRepository.SPELLING);
@@ -129,7 +131,8 @@ final class IamFollower {
             new IamFollowPlan.Link(
                 row.getString("access_key"),
                 row.getString("import_source"),
-                state == null ? null : JsonCodec.decode(state, IamFollowPlan.SourceState.class)));
+                state == null ? null : JsonCodec.decode(state, IamFollowPlan.SourceState.class),
+                row.getBoolean("declared")));
       }
     }
     return links;

@@ -30,7 +30,7 @@ record NodeDeclarations(
   private static final String PURPOSE = "node-declaration/";
 
   /// It is stored as JSON.
-  record Content(List<DeclaredUser> users) {}
+  record StoredDeclaration(List<DeclaredUser> users) {}
 
   /// A single node takes over what it has declared under another name.
   static Future<NodeDeclarations> read(
@@ -60,7 +60,7 @@ record NodeDeclarations(
   private static Optional<List<DeclaredUser>> decrypt(KeyRing keys, String node, String content) {
     try {
       var json = new String(SecretCipher.unwrap(keys, PURPOSE + node, content), UTF_8);
-      return Optional.of(JsonCodec.decode(json, Content.class).users());
+      return Optional.of(JsonCodec.decode(json, StoredDeclaration.class).users());
     } catch (IllegalArgumentException _) {
       LOG.warn("Cannot decrypt what a node has declared; restore the cluster key node={}", node);
       return Optional.empty();
@@ -68,7 +68,7 @@ record NodeDeclarations(
   }
 
   static Future<?> write(IdentityTransaction tx, KeyRing keys, String node, DeclareUsers request) {
-    var content = JsonCodec.encode(new Content(request.users()));
+    var content = JsonCodec.encode(new StoredDeclaration(request.users()));
     return tx.query(
         """
         WITH former AS (DELETE FROM node_declaration WHERE node <> $1 AND NOT $3)

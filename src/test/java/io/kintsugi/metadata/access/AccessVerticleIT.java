@@ -1013,6 +1013,16 @@ class AccessVerticleIT {
     assertThat(findKey("ops").secretKey()).isEqualTo("ops-secret");
   }
 
+  @Test
+  void sourceDoesNotBringBackASecretThatADeclarationHasReplaced() throws SQLException {
+    var files = importLasting();
+    declare("alice", "readonly", "declared-secret");
+    declare("ops", "readonly", "declared-secret");
+    query(database, "UPDATE access.credential SET import_source = NULL WHERE id = 'ops'");
+    assertThat(follow(files)).isEmpty();
+    assertThat(findKey("ops").secretKey()).isEqualTo("declared-secret");
+  }
+
   private Map<String, String> importLasting() {
     var files = MinioIamFixture.files();
     files.replaceAll((_, text) -> text.replace("2027-06-01T00:00:00Z", FAR_EXPIRY.toString()));
