@@ -1620,6 +1620,30 @@ class AccessVerticleIT {
   }
 
   @Test
+  void upgradeDisablesKeyThatReplicationHadBroughtBack() throws Exception {
+    recordQuotas();
+    becomeReplica();
+    var set = new ArrayList<>(List.of(sharedUser("ann")));
+    Stream.of("BACK", "AGAIN", "GONE").forEach(id -> set.add(sharedKey(id, "ann", GRANTS)));
+    applyIdentities(set);
+    applyIdentities(set.stream().filter(each -> !each.id().equals("key/AGAIN")).toList());
+    applyIdentities(set);
+    remove(S3_KEY, "GONE");
+    var migration =
+        Files.readString(Path.of("src/main/resources/db/access/V6__identity_agreements.sql"));
+    query(
+        database,
+        "SET search_path = access; DELETE FROM shared_identity;"
+            + " INSERT INTO revoked_credential (id) VALUES ('BACK');"
+            + migration.substring(migration.indexOf("WITH revoked_here")));
+
+    applyIdentities(set);
+
+    assertRefused("BACK", "GONE");
+    assertThat(reachOf("AGAIN")).containsExactly("backups");
+  }
+
+  @Test
   void rejoinKeepsRevocationsEvenIfTheirExportWasLost() throws SQLException {
     recordQuotas();
     createUser("app");

@@ -1,5 +1,8 @@
 package io.kintsugi.metadata.catalog;
 
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.io.IOException;
 import static io.kintsugi.contract.catalog.BucketDocumentKind.LIFECYCLE;
 import static io.kintsugi.contract.catalog.BucketDocumentKind.OBJECT_LOCK;
 import static io.kintsugi.contract.catalog.BucketDocumentKind.POLICY;
@@ -211,6 +214,27 @@ class ReplicaBucketIT {
         .matches(bucket -> bucket.identity() == 1 && bucket.documents().isEmpty());
     catalog.call(SET_BUCKET_DOCUMENT, new SetBucketDocument(NAME, POLICY, null));
     assertThat(closureOf(NAME)).isNull();
+  }
+
+  @Test
+  void upgradeKeepsTheVersionsOfAFormerBucketThatWereHeldInTheNextOne() throws IOException {
+    become("replica");
+    for (var name : List.of(NAME, "same")) {
+      catalog.call(APPLY_SITE_BUCKET, settings(name, 1, Map.of()));
+      catalog.call(COMMIT_OBJECT, copy(name, "k", "null", "site"));
+    }
+    catalog.sql("UPDATE site_bucket SET original = NULL, bound = NULL");
+    catalog.sql("UPDATE site_bucket SET identity = epoch_micros(now()) WHERE name = 'photos'");
+    catalog.sql(
+        "INSERT INTO site_backlog (lane, bucket, key, since, absence, due)"
+            + " SELECT 'comparison', name, '', now(), 0, now() FROM site_bucket");
+    var migration =
+        Files.readString(Path.of("src/main/resources/db/catalog/V24__site_bucket_identity.sql"));
+
+    catalog.sql(migration.substring(migration.indexOf("UPDATE site_bucket s SET original")));
+
+    assertThat(catalog.sql("SELECT absence FROM site_backlog WHERE bucket = 'photos'")).isEqualTo(2);
+    assertThat(catalog.sql("SELECT absence FROM site_backlog WHERE bucket = 'same'")).isZero();
   }
 
   @Test

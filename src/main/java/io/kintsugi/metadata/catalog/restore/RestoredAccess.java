@@ -60,7 +60,7 @@ record RestoredAccess(Map<String, String> attributes, boolean aclReduced, boolea
       tags = restrictions.afterOverwrite(tags, VersionAttributes.tags(history.newest()));
     }
     var attributes = new HashMap<>(VersionAttributes.ofTags(tags));
-    attributes.putAll(VersionAttributes.select(own, List.of(OWNER)));
+    attributes.putAll(VersionAttributes.select(own, List.of(OWNER, ImportAttributes.FORMER)));
     var kept =
         aclOf(own).withoutPublicEntries().entries().stream()
             .flatMap(entry ->
