@@ -486,9 +486,17 @@ class ImportIT {
 
     bucket.created = bucket.created.plusSeconds(1);
     bucket.entries.clear();
-    bucket.settings.remove("policy");
+    bucket.settings.put("policy", open.replace("posters/*", "posters/public/*"));
     bucket.add("private", "null", bytes("of the next owner"));
     assertHeld("sync " + id, "created again");
+    assertThatThrownBy(() -> s3().getBucketPolicy(r -> r.bucket("posters")))
+        .hasMessageContaining("404");
+
+    run(0, "sync " + id + " --confirm-deletions posters:2");
+    run(0, "sync " + id);
+    assertThat(s3().getBucketPolicy(r -> r.bucket("posters")).policy()).contains("public/*");
+    bucket.settings.remove("policy");
+    run(1, "sync " + id);
     assertThatThrownBy(() -> s3().getBucketPolicy(r -> r.bucket("posters")))
         .hasMessageContaining("404");
   }

@@ -340,8 +340,11 @@ final class BucketPreparation {
     }
     if (exists && unanswered.contains(subject)) {
       var message = subject + ": The source no longer reports it. It stays until removed here.";
+      if (subject.equals(BucketDocumentKind.POLICY.storedName())) {
+        message = "policy: The source no longer reports it. Only its Deny statements stay here.";
+      }
       issues.add(Map.entry(ImportIssueCode.UNREADABLE, message));
-      return Future.succeededFuture();
+      return addRestrictions(subject, text);
     }
     // New versions may depend on the permanent settings.
     return !imported.containsKey(subject) || (!exists && PERMANENT.contains(subject))
@@ -351,8 +354,8 @@ final class BucketPreparation {
             .compose(_ -> addRestrictions(subject, text).mapEmpty());
   }
 
-  /// The settings of a bucket that was created again are held, but its new objects are copied. The
-  /// former bucket's rules must not publish them.
+  /// New objects are copied even while a setting is not followed, as in a bucket that was created
+  /// again. The former rules must not publish them.
   private Future<?> addRestrictions(String subject, String text) {
     for (var kind : List.of(BucketDocumentKind.POLICY, BucketDocumentKind.PUBLIC_ACCESS_BLOCK)) {
       if (subject.equals(kind.storedName())) {
