@@ -1,8 +1,5 @@
 package io.kintsugi.metadata.catalog;
 
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.io.IOException;
 import static io.kintsugi.contract.catalog.BucketDocumentKind.LIFECYCLE;
 import static io.kintsugi.contract.catalog.BucketDocumentKind.OBJECT_LOCK;
 import static io.kintsugi.contract.catalog.BucketDocumentKind.POLICY;
@@ -65,6 +62,9 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.json.JsonObject;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.sql.SQLException;
 import java.time.Instant;
 import java.util.List;
@@ -233,7 +233,8 @@ class ReplicaBucketIT {
 
     catalog.sql(migration.substring(migration.indexOf("UPDATE site_bucket s SET original")));
 
-    assertThat(catalog.sql("SELECT absence FROM site_backlog WHERE bucket = 'photos'")).isEqualTo(2);
+    assertThat(catalog.sql("SELECT absence FROM site_backlog WHERE bucket = 'photos'"))
+        .isEqualTo(2);
     assertThat(catalog.sql("SELECT absence FROM site_backlog WHERE bucket = 'same'")).isZero();
   }
 

@@ -327,9 +327,10 @@ class SiteFollowerIT {
   void fingerprintOfTheSettingsEqualsThatOfTheHistories() {
     onLoop(follower::stop);
     for (var kind : BucketDocumentKind.values()) {
-      var insert = "INSERT INTO bucket_document (bucket, kind, content) VALUES ('%s', '%s', 'ä')";
       if (kind != BucketDocumentKind.LIFECYCLE) {
-        catalog.sql(insert.formatted(BUCKET, kind.storedName()));
+        catalog.sql(
+            "INSERT INTO bucket_document (bucket, kind, content) VALUES ('%s', '%s', 'ä')"
+                .formatted(BUCKET, kind.storedName()));
       }
     }
     var all = new ExportSiteBuckets(List.of(), List.of(), "");
