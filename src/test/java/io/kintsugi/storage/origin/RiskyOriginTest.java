@@ -56,7 +56,7 @@ class RiskyOriginTest {
     assertThat(fixture.state("old").owned()).isTrue();
     var held = fixture.check("new");
     assertThat(held.writable()).isFalse();
-    assertThat(held.reason()).contains("origins replace new --accept-risk no-flush");
+    assertThat(held.reason()).contains("--accept-risk no-flush", "origins replace new");
     assertThatThrownBy(() -> replace(fixture, Risk.NO_FLUSH))
         .extracting(Risk::refusedBy)
         .isEqualTo(Risk.EXPIRING_ORIGIN);

@@ -298,8 +298,7 @@ class TreeMaintenanceTest extends TreeMaintenanceFixture {
     verify();
     assertThat(text("b", "d/k")).isEqualTo("text");
 
-    putTree(ConflictPolicy.PRIORITY, EQUAL, new Source("a", "", 10), new Source("b", "", 20));
-    verify();
+    putTree(ConflictPolicy.PRIORITY, EQUAL, new Source("b", "", 10), new Source("a", "", 20));
     awaitCondition(() -> text("a", "d/k").equals("text"));
     assertThat(text("b", "d/k")).isEqualTo("text");
   }

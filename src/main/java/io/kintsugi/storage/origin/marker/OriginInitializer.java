@@ -223,8 +223,8 @@ public final class OriginInitializer {
     return findUnacceptedRisk(attempt)
         .map(found ->
             found.map(finding ->
-                "%1$s To use it as it is, run 'kintsugi origins replace %2$s --accept-risk %3$s', or start with that option"
-                    .formatted(finding.text(), liveConfig.id(), riskOf(finding).label())))
+                "%s To use it as it is, add --accept-risk %s to the start or to 'kintsugi origins replace %s'"
+                    .formatted(finding.text(), riskOf(finding).label(), liveConfig.id())))
         .otherwise(cause ->
             Optional.of("its risks cannot be checked: " + KintsugiException.from(cause).text()));
   }
