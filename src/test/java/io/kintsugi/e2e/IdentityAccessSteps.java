@@ -52,7 +52,7 @@ final class IdentityAccessSteps {
       server.rest("PATCH", "users/" + user, detach);
     }
     for (var group : world.groups()) {
-      server.rest("DELETE", "groups/" + group);
+      server.rest("DELETE", "groups/" + group + "?accept_risk=wider-access");
     }
     for (var policy : world.policies()) {
       server.rest("DELETE", policyPath(policy));
