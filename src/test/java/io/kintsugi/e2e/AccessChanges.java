@@ -3,7 +3,7 @@ package io.kintsugi.e2e;
 import static io.kintsugi.e2e.AccessWorld.forUser;
 import static io.kintsugi.e2e.AccessWorld.statement;
 
-import io.kintsugi.e2e.AccessCredential.Key;
+import io.kintsugi.e2e.AccessCredential.S3Key;
 import io.kintsugi.e2e.AccessCredential.Token;
 import io.kintsugi.e2e.AccessWorld.Bucket;
 import io.vertx.core.json.JsonArray;
@@ -17,7 +17,7 @@ final class AccessChanges {
 
   /// One credential for each way of revoking it.
   record Expendable(
-      Key removed, Key disabled, Key ofRemovedUser, Key ofDisabledUser, Token token) {}
+      S3Key removed, S3Key disabled, S3Key ofRemovedUser, S3Key ofDisabledUser, Token token) {}
 
   private AccessChanges() {}
 

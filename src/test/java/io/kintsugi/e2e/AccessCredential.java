@@ -11,7 +11,7 @@ sealed interface AccessCredential {
   record Anonymous(String name, String user) implements AccessCredential {}
 
   /// The name is the access key.
-  record Key(String name, String user, String secret) implements AccessCredential {}
+  record S3Key(String name, String user, String secret) implements AccessCredential {}
 
   /// The name is the token's id.
   record Token(String name, String user, String secret) implements AccessCredential {}

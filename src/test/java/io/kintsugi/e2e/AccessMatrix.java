@@ -3,7 +3,7 @@ package io.kintsugi.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.e2e.AccessCredential.Anonymous;
-import io.kintsugi.e2e.AccessCredential.Key;
+import io.kintsugi.e2e.AccessCredential.S3Key;
 import io.kintsugi.e2e.AccessServer.Response;
 import io.kintsugi.e2e.AccessServer.StoredVersion;
 import java.util.ArrayList;
@@ -13,6 +13,7 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Semaphore;
 import java.util.stream.Collectors;
 
 /// Who may do what with which data on one server, as found by trying it.
@@ -29,6 +30,9 @@ final class AccessMatrix {
 
   /// The content is given by its ETag.
   record Cell(AccessCredential caller, Right right, String etag) {}
+
+  /// Keeps the trials that run at the same time from overloading the nodes.
+  private static final Semaphore PROBING_CALLERS = new Semaphore(6, true);
 
   private final AccessServer server;
   private final List<StoredVersion> versions = new ArrayList<>();
@@ -77,12 +81,17 @@ final class AccessMatrix {
       return false;
     }
     accepted.add(caller);
-    if (caller instanceof Key || caller instanceof Anonymous) {
-      for (var version : versions) {
-        probeVersion(caller, version);
-      }
-      for (var bucket : world.bucketNames()) {
-        probeListings(caller, bucket);
+    if (caller instanceof S3Key || caller instanceof Anonymous) {
+      PROBING_CALLERS.acquire();
+      try {
+        for (var version : versions) {
+          probeVersion(caller, version);
+        }
+        for (var bucket : world.bucketNames()) {
+          probeListings(caller, bucket);
+        }
+      } finally {
+        PROBING_CALLERS.release();
       }
     }
     return true;
@@ -157,7 +166,7 @@ final class AccessMatrix {
   /// Returns whether some caller who is signed in lacks the right for a current object.
   boolean deniesSome(Right right) {
     return accepted.stream()
-        .filter(Key.class::isInstance)
+        .filter(S3Key.class::isInstance)
         .anyMatch(caller -> currentData().stream().anyMatch(etag -> !allows(caller, right, etag)));
   }
 

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.common.config.TestCertificates;
 import io.kintsugi.e2e.AccessCredential.Anonymous;
-import io.kintsugi.e2e.AccessCredential.Key;
 import io.kintsugi.e2e.AccessCredential.Password;
+import io.kintsugi.e2e.AccessCredential.S3Key;
 import io.kintsugi.e2e.AccessCredential.Token;
 import io.vertx.core.json.JsonObject;
 import java.net.URI;
@@ -33,10 +33,11 @@ import software.amazon.awssdk.identity.spi.AwsCredentialsIdentity;
 
 /// Sends requests to a site or to MinIO as any caller. Unlike an SDK client for each credential, it
 /// is cheap enough for the thousands of requests of [AccessInvariantIT].
-record AccessServer(String name, String s3Url, String restUrl, Key admin, HttpClient http)
+record AccessServer(String name, String s3Url, String restUrl, S3Key admin, HttpClient http)
     implements AutoCloseable {
   private static final AwsV4HttpSigner SIGNER = AwsV4HttpSigner.create();
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
+  private static final Duration UNDECIDED_PAUSE = Duration.ofMillis(500);
   private static final Pattern VERSION = Pattern.compile("(?s)<(Version|DeleteMarker)>.*?</\\1>");
 
   /// A refused credential gets the last code after many failures from one address.
@@ -78,13 +79,13 @@ record AccessServer(String name, String s3Url, String restUrl, Key admin, HttpCl
         "site " + node.name(),
         node.s3Url(),
         node.httpUrl(),
-        new Key(NodeS3Client.ACCESS_KEY, "admin", NodeS3Client.SECRET_KEY),
+        new S3Key(NodeS3Client.ACCESS_KEY, "admin", NodeS3Client.SECRET_KEY),
         newClient().sslContext(TestCertificates.trusting(site.certificate())).build());
   }
 
   static AccessServer of(RunningMinio minio) {
     var root = RunningMinio.ROOT;
-    var key = new Key(root, root, RunningMinio.secretOf(root));
+    var key = new S3Key(root, root, RunningMinio.secretOf(root));
     return new AccessServer("MinIO", minio.url(), "", key, newClient().build());
   }
 
@@ -93,7 +94,25 @@ record AccessServer(String name, String s3Url, String restUrl, Key admin, HttpCl
   }
 
   /// Sends an S3 request. The headers are pairs of a name and a value.
+  ///
+  /// A node that cannot load the caller's rights in time decides nothing and answers 503, as it
+  /// should on an overloaded machine. Such a request is repeated until there is a decision.
   Response s3(AccessCredential caller, String method, String target, String body, String... headers)
+      throws Exception {
+    long deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
+    while (true) {
+      var response = sendS3(caller, method, target, body, headers);
+      if (!element(response.body(), "Code").equals("ServiceUnavailable")
+          || System.nanoTime() - deadlineNanos > 0) {
+        return response;
+      }
+      System.out.printf("No decision on %s %s as %s%n", method, target, caller.name());
+      Thread.sleep(UNDECIDED_PAUSE);
+    }
+  }
+
+  private Response sendS3(
+      AccessCredential caller, String method, String target, String body, String... headers)
       throws Exception {
     var uri = URI.create(s3Url + target);
     var all = new HashMap<String, List<String>>();
@@ -104,7 +123,7 @@ record AccessServer(String name, String s3Url, String restUrl, Key admin, HttpCl
       all.put("Content-MD5", List.of(Base64.getEncoder().encodeToString(md5(body))));
     }
     var request = newRequest(method, uri, body);
-    (caller instanceof Key key ? sign(key, method, uri, body, all) : all)
+    (caller instanceof S3Key key ? sign(key, method, uri, body, all) : all)
         .forEach((name, values) -> {
           if (!name.equalsIgnoreCase("Host")) {
             request.header(name, values.getFirst());
@@ -114,7 +133,7 @@ record AccessServer(String name, String s3Url, String restUrl, Key admin, HttpCl
   }
 
   private static Map<String, List<String>> sign(
-      Key key, String method, URI uri, String body, Map<String, List<String>> headers) {
+      S3Key key, String method, URI uri, String body, Map<String, List<String>> headers) {
     var request =
         SdkHttpRequest.builder().method(SdkHttpMethod.fromValue(method)).uri(uri).headers(headers);
     return SIGNER
@@ -161,7 +180,7 @@ record AccessServer(String name, String s3Url, String restUrl, Key admin, HttpCl
   boolean accepts(AccessCredential credential) throws Exception {
     return switch (credential) {
       case Anonymous _ -> true;
-      case Key key -> {
+      case S3Key key -> {
         var response = s3(key, "GET", "/", "");
         var code = element(response.body(), "Code");
         assertThat(response.succeeded() || response.status() == 403 || REFUSED_KEY.contains(code))

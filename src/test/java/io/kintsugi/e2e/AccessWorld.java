@@ -1,6 +1,6 @@
 package io.kintsugi.e2e;
 
-import io.kintsugi.e2e.AccessCredential.Key;
+import io.kintsugi.e2e.AccessCredential.S3Key;
 import io.kintsugi.e2e.AccessCredential.Token;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
@@ -84,10 +84,10 @@ final class AccessWorld {
     return credentials;
   }
 
-  List<Key> liveKeys() {
+  List<S3Key> liveKeys() {
     return credentials.stream()
-        .filter(credential -> credential instanceof Key && !revoked.contains(credential))
-        .map(Key.class::cast)
+        .filter(credential -> credential instanceof S3Key && !revoked.contains(credential))
+        .map(S3Key.class::cast)
         .toList();
   }
 
@@ -100,13 +100,13 @@ final class AccessWorld {
   }
 
   /// The key of a user who has no grant, and whom no policy or ACL names.
-  Key stranger() {
+  S3Key stranger() {
     return keyOf(name("stranger"));
   }
 
   /// Returns the first key of a user, whose id is the user's name, as in MinIO.
-  Key keyOf(String user) {
-    return new Key(user, user, RunningMinio.secretOf(user));
+  S3Key keyOf(String user) {
+    return new S3Key(user, user, RunningMinio.secretOf(user));
   }
 
   /// Allows a credential no more on the recorded data than the stranger has.
@@ -122,13 +122,13 @@ final class AccessWorld {
     return contentByEtag.getOrDefault(etag, etag);
   }
 
-  Key addUser(AccessServer server, String user, JsonObject grants) throws Exception {
+  S3Key addUser(AccessServer server, String user, JsonObject grants) throws Exception {
     server.rest("POST", "users", JsonObject.of("name", user));
     return addKey(server, user, user, JsonObject.of("grants", grants));
   }
 
-  Key addKey(AccessServer server, String id, String user, JsonObject options) throws Exception {
-    var key = new Key(id, user, RunningMinio.secretOf(id));
+  S3Key addKey(AccessServer server, String id, String user, JsonObject options) throws Exception {
+    var key = new S3Key(id, user, RunningMinio.secretOf(id));
     var request = JsonObject.of("user", user, "access_key", id, "secret_key", key.secret());
     server.rest("POST", "keys", request.mergeIn(options));
     credentials.add(key);

@@ -4,7 +4,7 @@ import static io.kintsugi.e2e.AccessWorld.document;
 import static io.kintsugi.e2e.AccessWorld.forUser;
 import static io.kintsugi.e2e.AccessWorld.statement;
 
-import io.kintsugi.e2e.AccessCredential.Key;
+import io.kintsugi.e2e.AccessCredential.S3Key;
 import io.kintsugi.e2e.AccessWorld.Bucket;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
@@ -223,7 +223,7 @@ final class AccessWorldGenerator {
     script.add("mc admin group add s %s %s".formatted(group, world.name("bob")));
     script.add(
         "mc admin policy attach s %s --group %s".formatted(world.pick(world.policies()), group));
-    var service = new Key(world.name("service"), world.name("ann"), "service-secret");
+    var service = new S3Key(world.name("service"), world.name("ann"), "service-secret");
     world.credentials().add(service);
     script.add(
         "mc admin user svcacct add s %s --access-key %s --secret-key %s"

@@ -2,8 +2,8 @@ package io.kintsugi.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.e2e.AccessCredential.Key;
 import io.kintsugi.e2e.AccessCredential.Password;
+import io.kintsugi.e2e.AccessCredential.S3Key;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.nio.file.Files;
@@ -30,7 +30,7 @@ final class IdentityAccessSteps {
         world.markNewcomer(world.addKey(server, user + "-heir", user, JsonObject.of()));
         continue;
       }
-      var heir = new Key(user, user, "secret-of-the-heir");
+      var heir = new S3Key(user, user, "secret-of-the-heir");
       var added = trial.sites().mc("admin user add s %s %s".formatted(user, heir.secret()));
       if (added.exitCode() == 0) {
         world.credentials().add(heir);

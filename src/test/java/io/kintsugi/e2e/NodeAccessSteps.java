@@ -3,7 +3,7 @@ package io.kintsugi.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.e2e.AccessCredential.Key;
+import io.kintsugi.e2e.AccessCredential.S3Key;
 
 /// The steps of each [AccessOperation] on a node as a whole.
 final class NodeAccessSteps {
@@ -51,7 +51,7 @@ final class NodeAccessSteps {
     var world = trial.world();
     var site = trial.sites().primary();
     var id = AccessSites.DECLARED_KEYS.getLast();
-    var dropped = new Key(id, AccessSites.DECLARED_USER, RunningMinio.secretOf(id));
+    var dropped = new S3Key(id, AccessSites.DECLARED_USER, RunningMinio.secretOf(id));
     world.credentials().add(dropped);
     AccessChanges.tightenAll(world, server);
     assertThat(trial.recordAccess(server).accepts(dropped)).isTrue();
