@@ -92,10 +92,11 @@ final class IdentityRestore {
     long written = 0;
     for (var user : users) {
       var row = before.get(user);
-      if (Objects.equals(row, present.get(user))) {
+      // A row with the default limits, as the removal of a user leaves it, is the same as none.
+      var detail = DifferenceText.ofFields(limits(row), limits(present.get(user)));
+      if (detail.isEmpty()) {
         continue;
       }
-      var detail = DifferenceText.ofFields(limits(row), limits(present.get(user)));
       var finding = new Finding("user-quota", user, State.of(row, present.get(user)), detail);
       if (current.has(Table.USER, user) && !saved.has(Table.USER, user)) {
         plan.keep(finding, "its user was added since");

@@ -347,11 +347,11 @@ final class IdentityRestorePlanner {
   }
 
   private static String describeRights(JsonObject row) {
-    return String.join(
-        "; ",
+    var rights =
         Stream.of("permissions", "groups", "policies")
             .filter(column -> !names(row, column).isEmpty())
             .map(column -> column + ": " + String.join(", ", names(row, column)))
-            .toList());
+            .toList();
+    return rights.isEmpty() ? "no permissions or policies" : String.join("; ", rights);
   }
 }

@@ -18,6 +18,7 @@ import io.kintsugi.contract.analytics.AnalyticsContract.Sample;
 import io.kintsugi.contract.analytics.AnalyticsContract.SampleFilter;
 import io.kintsugi.contract.analytics.AnalyticsContract.Summary;
 import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.contract.catalog.CatalogContract.UserQuota;
 import io.kintsugi.contract.metadata.BackupContract;
 import io.kintsugi.contract.metadata.BackupContract.BackupSummary;
 import io.kintsugi.contract.metadata.BackupContract.CreateBackup;
@@ -207,6 +208,19 @@ class BackupVerticleIT {
         .isEqualTo(dryRun.differences());
     assertThat(sql(IDENTITIES)).isEqualTo(original);
     assertThat(restore(backup).differences()).isEmpty();
+  }
+
+  @Test
+  void removedUserWhoHadNoQuotaIsTheOnlyDifference() throws Exception {
+    sql("INSERT INTO access.app_user VALUES ('bob', '{}')");
+    var backup = backup();
+    sql("DELETE FROM access.app_user WHERE name = 'bob'");
+    sql("INSERT INTO user_quota VALUES ('bob', NULL, %s)".formatted(UserQuota.DEFAULT_MAX_BUCKETS));
+
+    var dryRun = client.request(BackupContract.RESTORE_BACKUP, restoring(backup, true));
+
+    assertThat(list(dryRun)).containsExactly("user bob missing restore widens");
+    assertThat(dryRun.differences().getFirst().detail()).isEqualTo("no permissions or policies");
   }
 
   /// Each statement takes a right away, or adds a restriction.
