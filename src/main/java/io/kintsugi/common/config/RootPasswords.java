@@ -73,6 +73,11 @@ public final class RootPasswords {
     return ClusterKey.parse(text);
   }
 
+  /// Returns whether a password other than the present one was given.
+  public boolean hasPrevious() {
+    return passwords.size() > 1;
+  }
+
   /// Tries each password.
   public synchronized Optional<ClusterKey> open(WrappedClusterKey wrapped) {
     for (int index = 0; index < passwords.size(); index++) {

@@ -1,5 +1,6 @@
 package io.kintsugi.tool.extract;
 
+import io.kintsugi.common.filesystem.MountCheck;
 import io.kintsugi.core.changelog.JournalBodyFormat;
 import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.FileCipher;
@@ -49,7 +50,8 @@ final class OriginSet {
 
   /// Skips directories that are not origins, such as the mount point of a dead disk.
   static OriginSet open(
-      List<Path> directories, @Nullable ClusterKey key, ExtractListener listener) {
+      List<Path> named, @Nullable ClusterKey key, ExtractListener listener) {
+    var directories = named.stream().flatMap(OriginSet::resolveVolume).toList();
     var set = new OriginSet(key, listener);
     // One origin's ring may be needed for the marker of another that has missed a rotation.
     var rings = directories.stream().flatMap(OriginSet::readKeyRings).toList();
@@ -62,7 +64,7 @@ final class OriginSet {
           ExtractException.Code.NO_ORIGIN,
           "Cannot extract: none of the directories is an origin. Name the directories that contain "
               + OriginMarker.FILE_NAME
-              + ".");
+              + ", or the volumes of 'kintsugi server'.");
     }
     if (set.rootsByCluster.size() > 1) {
       throw new ExtractException(
@@ -90,6 +92,15 @@ final class OriginSet {
     }
     set.skipUndecryptable();
     return set;
+  }
+
+  /// Returns the origin on a volume of `kintsugi server`, and any other directory as it is.
+  private static Stream<Path> resolveVolume(Path directory) {
+    var store = directory.resolve(MountCheck.SERVER_STORE);
+    var names = store.toFile().list((_, name) -> name.matches("disk-\\d+"));
+    return names == null || names.length == 0 || Files.exists(directory.resolve(OriginMarker.FILE_NAME))
+        ? Stream.of(directory)
+        : Stream.of(names).sorted().map(store::resolve);
   }
 
   private static Stream<SealedKeyRing> readKeyRings(Path root) {

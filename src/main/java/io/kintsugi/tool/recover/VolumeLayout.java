@@ -74,12 +74,15 @@ record VolumeLayout(
         && copiedKey == null
         && chooseKey(home.dataDirKeys(passwords).read(), ring) == null
         && volumes.stream().anyMatch(volume -> volume.keyCopy(passwords).hasLockedKeyOf(ring))) {
+      var advice =
+          passwords.hasPrevious()
+              ? "The password in %s does not open them either. Set it to the one with which the volumes were last used"
+              : "Set %s to the previous password for one start";
       throw new StartupException(
           ("Cannot start: the data directory is missing or outdated, and the copies of the cluster"
-                  + " key on the volumes are encrypted with another root password. Set %s to the"
-                  + " previous password for one start, or supply the key with"
-                  + " KINTSUGI_CLUSTER_KEY_FILE.")
-              .formatted(RootPasswords.PREVIOUS_VARIABLE));
+                  + " key on the volumes are encrypted with another root password. %s, or supply"
+                  + " the key with KINTSUGI_CLUSTER_KEY_FILE.")
+              .formatted(advice.formatted(RootPasswords.PREVIOUS_VARIABLE)));
     }
   }
 

@@ -438,6 +438,23 @@ class ExtractorTest {
   }
 
   @Test
+  void volumeOfTheServerCommandStandsForItsOrigin() throws IOException {
+    store.put("b", "k", "data");
+    var volumes = new ArrayList<Path>();
+    for (var disk : store.disks) {
+      var volume = directory.resolve("volume" + volumes.size());
+      volumes.add(volume);
+      var node = Files.createDirectories(volume.resolve("kintsugi_store/node"));
+      Files.move(disk, node.resolveSibling("disk-" + volumes.size()));
+    }
+
+    var run = ExtractRun.of(volumes, target, WITH_KEY).expectExit(0);
+
+    assertThat(contents(run)).isEqualTo(Map.of("k", "data"));
+    assertThat(run.result().err()).doesNotContain("Skipped");
+  }
+
+  @Test
   void badInputIsRefused() throws IOException {
     var mixed =
         List.of(

@@ -140,6 +140,11 @@ class VolumeLayoutTest {
     copyKey("a", "node/cluster.key", newKey);
     assertThat(plan("a", "b").copiedKey()).isNull();
 
+    assertThatThrownBy(() -> plan("empty", "b")).hasMessageNotContaining("either");
+    passwords = new RootPasswords(List.of("present", "mistyped"), 10);
+    assertThatThrownBy(() -> plan("empty", "b"))
+        .hasMessageContaining("MINIO_ROOT_PASSWORD_OLD does not open them either");
+
     passwords = new RootPasswords(List.of("present", "previous"), 10);
     assertThat(plan("empty", "b").copiedKey()).isEqualTo(newKey);
   }
