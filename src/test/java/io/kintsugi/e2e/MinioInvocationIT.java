@@ -307,6 +307,7 @@ class MinioInvocationIT {
           List.of(
               "buckets purge private --confirm-purge",
               "buckets set private --soft-delete off --confirm-purge",
+              "buckets set private --layout 1+0 --confirm-lower-protection",
               "origins remove disk-3 --force")) {
         assertThat(cliWith(token, node, command.split(" ", -1)).err())
             .contains("kintsugi tokens host " + dataDir);
@@ -335,7 +336,7 @@ class MinioInvocationIT {
     return CliResult.run(
         variables,
         "extract",
-        work.resolve("data2/kintsugi_store/disk-2").toString(),
+        work.resolve("data2").toString(),
         work.resolve("data3/kintsugi_store/disk-3").toString(),
         "--key-file=" + work.resolve("data3/kintsugi_store/cluster.key"),
         "--to=" + work.resolve("out"));

@@ -49,8 +49,7 @@ final class OriginSet {
   }
 
   /// Skips directories that are not origins, such as the mount point of a dead disk.
-  static OriginSet open(
-      List<Path> named, @Nullable ClusterKey key, ExtractListener listener) {
+  static OriginSet open(List<Path> named, @Nullable ClusterKey key, ExtractListener listener) {
     var directories = named.stream().flatMap(OriginSet::resolveVolume).toList();
     var set = new OriginSet(key, listener);
     // One origin's ring may be needed for the marker of another that has missed a rotation.
@@ -98,7 +97,9 @@ final class OriginSet {
   private static Stream<Path> resolveVolume(Path directory) {
     var store = directory.resolve(MountCheck.SERVER_STORE);
     var names = store.toFile().list((_, name) -> name.matches("disk-\\d+"));
-    return names == null || names.length == 0 || Files.exists(directory.resolve(OriginMarker.FILE_NAME))
+    return names == null
+            || names.length == 0
+            || Files.exists(directory.resolve(OriginMarker.FILE_NAME))
         ? Stream.of(directory)
         : Stream.of(names).sorted().map(store::resolve);
   }

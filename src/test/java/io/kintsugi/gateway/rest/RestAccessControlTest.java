@@ -121,6 +121,10 @@ class RestAccessControlTest extends RestFixture {
           retaining | POST   | /admin/policy/retention/clock/confirm            |
           retaining | POST   | /admin/restore                                   | {}
           retaining | POST   | /api/v1/gc/run                                   | {"release_orphans":true}
+          retaining | PUT    | /api/v1/buckets/b-1                              | {"layout":{"k":1,"m":0},"confirm_lower_protection":true}
+          retaining | PUT    | /api/v1/buckets/b-1                              | {"layout":"auto","confirm_lower_protection":true}
+          retaining | PUT    | /api/v1/buckets/b-1?accept_risk=lower-protection | {"layout":{"k":1,"m":0}}
+          never     | PUT    | /api/v1/buckets/b-1                              | {"layout":{"k":2,"m":2}}
           never     | POST   | /api/v1/gc/run                                   | {}
           never     | POST   | /admin/catalog/rebuild                           | {}
           never     | POST   | /api/v1/origins/d/replace                        |

@@ -25,7 +25,7 @@ public record RetentionGuard(MessageBus bus) {
   }
 
   private static final List<Risk> DESTRUCTIVE_RISKS =
-      List.of(Risk.PURGE, Risk.DATA_LOSS, Risk.DATE_JUMP);
+      List.of(Risk.PURGE, Risk.DATA_LOSS, Risk.LOWER_PROTECTION, Risk.DATE_JUMP);
 
   /// Fails with FORBIDDEN if the caller may not make this administrative change.
   public Future<?> check(String operationId, RestRequest request) {
@@ -89,8 +89,17 @@ public record RetentionGuard(MessageBus bus) {
           indirectIf(
               request.body(
                   body -> body.isSet("release_orphans") || body.text("confirm_orphans") != null));
-      default -> indirectIf(DESTRUCTIVE_RISKS.stream().anyMatch(request.acceptedRisks()::contains));
+      // Without parity, the next disk that fails takes retained data with it.
+      case "putBucket" ->
+          indirectIf(
+              acceptsDestructiveRisk(request)
+                  || request.body(body -> body.isSet("confirm_lower_protection")));
+      default -> indirectIf(acceptsDestructiveRisk(request));
     };
+  }
+
+  private static boolean acceptsDestructiveRisk(RestRequest request) {
+    return DESTRUCTIVE_RISKS.stream().anyMatch(request.acceptedRisks()::contains);
   }
 
   private static Effect indirectIf(boolean condition) {
