@@ -105,7 +105,7 @@ record BackupArchive(String clusterId, Instant createdAt, List<SchemaDump> schem
       compressed = SecretCipher.unwrap(keys, parts.group(1), parts.group(4));
     } catch (IllegalArgumentException e) {
       throw KintsugiException.invalid(
-              "Cannot restore: the backup of cluster %s is damaged or needs another cluster key (%s)"
+              "Cannot restore: the backup of cluster %s belongs to another store, needs another cluster key, or is damaged (%s)"
                   .formatted(parts.group(2), e.getMessage()))
           .withCause(e);
     }
