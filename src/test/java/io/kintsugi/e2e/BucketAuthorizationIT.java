@@ -27,6 +27,7 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -271,6 +272,41 @@ class BucketAuthorizationIT {
   }
 
   @Test
+  void copyInPartsCannotShedATagThatRestricts() {
+    var secret = "{'StringEquals':{'s3:ExistingObjectTag/class':'secret'}}";
+    setPolicy(statement("Deny", BOB, "GetObject", "/*", secret));
+    put(ann, "k", r -> r.tagging("class=secret"));
+    put(ann, "harmless", r -> r.tagging("color=red"));
+    assertThat(
+            List.of(copyPart("k", null), copyPart("k", "class=secret"), copyPart("harmless", null)))
+        .containsExactly(DENIED, OK, OK);
+  }
+
+  private String copyPart(String source, @Nullable String tags) {
+    var id = ann.createMultipartUpload(r -> r.bucket(bucket).key("k").tagging(tags)).uploadId();
+    return outcome(() ->
+        ann.uploadPartCopy(r ->
+            r.sourceBucket(bucket)
+                .sourceKey(source)
+                .destinationBucket(bucket)
+                .destinationKey("k")
+                .uploadId(id)
+                .partNumber(1)));
+  }
+
+  @Test
+  void blockThatForbidsPublicPoliciesDoesNotPutOneIntoForce() {
+    setPolicy(statement("Allow", EVERYONE, "GetObject", "/*", "{}"));
+    setBlock(c -> c.restrictPublicBuckets(true));
+    assertThatThrownBy(() -> setBlock(c -> c.blockPublicAcls(true).blockPublicPolicy(true)))
+        .hasMessageContaining("Keep RestrictPublicBuckets");
+    var path = "/api/v1/buckets/" + bucket + "/public-access-block";
+    assertThat(rest.call("PUT", path, "{\"flags\": [\"BlockPublicPolicy\"]}").status())
+        .isEqualTo(400);
+    assertThat(anonymousGet("public/a")).isEqualTo(403);
+  }
+
+  @Test
   void restoredBucketKeepsItsRestrictions() {
     var reader = createKey("bob", JsonObject.of(bucket, "read"));
     setPolicy(
@@ -310,6 +346,7 @@ class BucketAuthorizationIT {
     assertThat(read(stranger, "public/a")).isEqualTo(DENIED);
     assertThat(outcome(() -> stranger.deleteBucketPolicy(r -> r.bucket(name)))).isEqualTo(DENIED);
     assertThat(restore.getJsonArray("warnings").encode()).contains("buckets open " + name);
+    assertThat(rest.get("/api/v1/buckets/" + name).data().getString("warning")).contains("Closed");
     assertThat(read(root, "secret/a")).isEqualTo(OK);
 
     var opened = CliResult.run(Map.of("KINTSUGI_URL", node.httpUrl()), "buckets", "open", name);
@@ -1391,6 +1428,22 @@ class BucketAuthorizationIT {
     assertThat(read(ann, "k")).isEqualTo("NoSuchKey");
     put(ann, "k", _ -> {});
     assertThat(read(ann, "k")).isEqualTo(OK);
+  }
+
+  @Test
+  void presignedUrlDoesNotOpenALaterBucketOfAnotherOwner() {
+    var request = JsonObject.of("user", "ann", "grants", JsonObject.of("*", "write"));
+    var key = admin("POST", "/api/v1/keys", request);
+    var url = presignPut(key, "public/a");
+    var nextSecond = Instant.now().plusSeconds(1);
+    assertThat(anonymous.call("PUT", url, "content").status()).isEqualTo(200);
+    deleteBucketAfterAMoment();
+    await().until(() -> Instant.now().isAfter(nextSecond));
+
+    createKey("bob", JsonObject.of(bucket, "owner")).createBucket(r -> r.bucket(bucket));
+
+    assertThat(anonymous.call("PUT", url, "content").status()).isEqualTo(403);
+    assertThat(anonymous.call("PUT", presignPut(key, "k"), "content").status()).isEqualTo(200);
   }
 
   /// Returns the path and query of a presigned upload.

@@ -155,6 +155,7 @@ public final class FakeCatalogObjects {
   // The storage settings of all buckets.
   public volatile ErasureLayout layout = new ErasureLayout(4, 2);
   public volatile PlacementStrategy strategy = PlacementStrategy.ROUND_ROBIN;
+  public volatile @Nullable Instant bucketsNamedAt;
   public volatile String onShortage = "degrade";
   public volatile RemoteWritePolicy remoteWrites = RemoteWritePolicy.DEFAULT;
 
@@ -209,7 +210,9 @@ public final class FakeCatalogObjects {
   }
 
   private synchronized StoredBucketDocuments getDocuments(GetBucketDocuments request) {
-    return describe(documentsOf(request.bucket()), request.kinds());
+    var found = describe(documentsOf(request.bucket()), request.kinds());
+    return new StoredBucketDocuments(
+        found.owner(), found.documents(), found.digests(), null, null, null, bucketsNamedAt);
   }
 
   /// Returns the catalog's response for a bucket with these documents.

@@ -120,7 +120,7 @@ public final class AccessPolicy {
   }
 
   /// S3 keys have no permissions, so an unrestricted key of the built-in user counts as well.
-  static boolean isAdministratorOrRootKey(Principal principal) {
+  public static boolean isAdministratorOrRootKey(Principal principal) {
     boolean isRootKey =
         principal.user().equals(Principal.ADMIN_USER)
             && !principal.hasPolicies()

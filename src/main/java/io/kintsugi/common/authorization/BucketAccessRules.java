@@ -11,6 +11,7 @@ import io.kintsugi.contract.model.object.FormerAccess;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.contract.tree.TreeContract;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import java.util.HashMap;
 import java.util.List;
@@ -201,6 +202,18 @@ public final class BucketAccessRules {
   /// Returns whether the policy is public, and no public access block cancels that.
   public boolean isOpenedByPolicy() {
     return policy.isPublic() && !block.has(PublicAccessBlock.Flag.RESTRICT_PUBLIC_BUCKETS);
+  }
+
+  /// Throws INVALID_REQUEST if a new block forbids public policies, yet would put one into force.
+  public void requireNotOpenedBy(PublicAccessBlock next) {
+    if (next.has(PublicAccessBlock.Flag.BLOCK_PUBLIC_POLICY)
+        && !next.has(PublicAccessBlock.Flag.RESTRICT_PUBLIC_BUCKETS)
+        && blocks(PublicAccessBlock.Flag.RESTRICT_PUBLIC_BUCKETS)
+        && policy.isPublic()) {
+      throw KintsugiException.invalid(
+          "This block would put the bucket's public policy into force. Keep RestrictPublicBuckets"
+              + " on, or remove the public statements first.");
+    }
   }
 
   /// Returns whether the bucket's ACL is public, and no public access block cancels that.

@@ -23,7 +23,7 @@ public record RestoredBucket(boolean closed, List<String> formerNames) {
     formerNames = List.copyOf(formerNames);
   }
 
-  /// @param text null if the bucket has never been restored
+  /// Takes null for a bucket that has never been restored.
   public static RestoredBucket decode(@Nullable String text) {
     if (text == null) {
       return NEVER;

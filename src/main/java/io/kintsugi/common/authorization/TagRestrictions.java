@@ -66,6 +66,13 @@ public final class TagRestrictions {
     return result;
   }
 
+  /// Returns whether a copy with these tags would be more open than with the rest of its source's.
+  public boolean lacksRestriction(Map<String, String> tags, Map<String, String> sourceTags) {
+    var complete = new HashMap<>(sourceTags);
+    complete.putAll(tags);
+    return opensMore(tags, complete);
+  }
+
   private Map<String, String> stricter(Map<String, String> present, Map<String, String> other) {
     return opensMore(present, other) && !opensMore(other, present) ? other : present;
   }

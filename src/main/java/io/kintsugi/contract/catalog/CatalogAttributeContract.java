@@ -5,6 +5,7 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -22,6 +23,11 @@ public final class CatalogAttributeContract {
   public static final RpcMethod<FindPublicObjects, PublicObjects> FIND_PUBLIC_OBJECTS =
       new RpcMethod<>(
           "catalog.call.find-public-objects.v1", FindPublicObjects.class, PublicObjects.class);
+
+  /// Finds out whether an object in a bucket would escape a policy by lacking its source's tags.
+  public static final RpcMethod<CheckCopyTags, CopyTagsChecked> CHECK_COPY_TAGS =
+      new RpcMethod<>(
+          "catalog.call.check-copy-tags.v1", CheckCopyTags.class, CopyTagsChecked.class);
 
   /// How long a gateway may use documents after it began to load them.
   public static final Duration DOCUMENT_TTL = Duration.ofSeconds(1);
@@ -82,13 +88,15 @@ public final class CatalogAttributeContract {
   ///   only the object ACLs that it wrote do, and otherwise null
   /// @param replica true while the bucket follows another site
   /// @param closure null if replication keeps nobody out
+  /// @param namedAt when the bucket got its name, or null for a tree
   public record StoredBucketDocuments(
       String owner,
       Map<BucketDocumentKind, String> documents,
       Map<BucketDocumentKind, DocumentDigest> digests,
       @Nullable Boolean namesPeers,
       @Nullable Boolean replica,
-      @Nullable SiteClosure closure) {
+      @Nullable SiteClosure closure,
+      @Nullable Instant namedAt) {
     public StoredBucketDocuments {
       documents = Map.copyOf(documents);
       digests = Map.copyOf(digests);
@@ -100,7 +108,7 @@ public final class CatalogAttributeContract {
         Map<BucketDocumentKind, DocumentDigest> digests,
         @Nullable Boolean namesPeers,
         @Nullable Boolean replica) {
-      this(owner, documents, digests, namesPeers, replica, null);
+      this(owner, documents, digests, namesPeers, replica, null, null);
     }
   }
 
@@ -171,10 +179,15 @@ public final class CatalogAttributeContract {
     }
   }
 
-  /// @param stamp that of the ACL generation whose public entries apply
+  /// The stamp is that of the ACL generation whose public entries apply.
   public record FindPublicObjects(String bucket, String stamp) {}
 
   public record PublicObjects(boolean exist) {}
+
+  public record CheckCopyTags(
+      String bucket, Map<String, String> tags, Map<String, String> sourceTags) {}
+
+  public record CopyTagsChecked(boolean lacksRestriction) {}
 
   public record FindUserReference(String user) {}
 

@@ -402,14 +402,16 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
   }
 
   /// Decides on an operation with the present rights of a running request's caller.
-  private Future<Void> authorizeAgain(S3RequestContext context, S3Operation operation) {
+  private Future<BucketDocuments> authorizeAgain(S3RequestContext context, S3Operation operation) {
     return authenticator
         .refresh(context.authenticated())
         .compose(current ->
             loadDocuments(current, operation)
                 .compose(stored ->
-                    accessControl.authorize(
-                        new S3RequestContext(context.exchange(), current, stored), operation)));
+                    accessControl
+                        .authorize(
+                            new S3RequestContext(context.exchange(), current, stored), operation)
+                        .map(stored)));
   }
 
   private Future<BucketDocuments> loadDocuments(

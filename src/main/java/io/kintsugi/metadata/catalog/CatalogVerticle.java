@@ -18,6 +18,7 @@ import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.metadata.catalog.bucket.BucketRepository;
 import io.kintsugi.metadata.catalog.bucket.CatalogBucketHandlers;
+import io.kintsugi.metadata.catalog.bucket.ClosedBucketLog;
 import io.kintsugi.metadata.catalog.changelog.CatalogFence;
 import io.kintsugi.metadata.catalog.changelog.ChangeLogRepository;
 import io.kintsugi.metadata.catalog.changelog.VerdictFollower;
@@ -325,6 +326,7 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
         .onSuccess(row -> {
           integrity.start(
               row.getLong(0), () -> db.query("TABLE rebuild").map(rows -> rows.size() > 0));
+          ClosedBucketLog.write(db);
           if (row.getBoolean(1)) {
             ListingIndexUpgrade.start(settings().database());
           }

@@ -66,7 +66,7 @@ class S3EventStreamTest {
                 new BucketEvent(
                     seq,
                     BucketEventType.PUT,
-                    Instant.EPOCH,
+                    Instant.ofEpochSecond(seq),
                     "watched",
                     "k".repeat(1_000) + "=" + seq + "=",
                     null,
@@ -112,6 +112,32 @@ class S3EventStreamTest {
       bus.publish(CatalogNotificationContract.EVENTS_AVAILABLE, new EventsAvailable());
       assertReceives(fast, first, last);
       assertReceives(slow, first, last);
+    }
+  }
+
+  @Test
+  void listenerGetsNoEventsOfAnEarlierBucketOfTheName() throws Exception {
+    long own = endSeq + 2;
+    gateway.storage.catalog.bucketsNamedAt = Instant.ofEpochSecond(own);
+    var policy =
+        """
+        {"Statement": {"Effect": "Allow", "Principal": "*", "Action": "s3:*", "Resource": "*"}}
+        """;
+    try (var s3 = gateway.client();
+        var socket = new Socket(InetAddress.getLoopbackAddress(), gateway.port)) {
+      s3.putBucketPolicy(b -> b.bucket("watched").policy(policy));
+      socket.setSoTimeout(60_000);
+      var request = "GET " + LISTEN + " HTTP/1.1\r\nHost: localhost\r\n\r\n";
+      socket.getOutputStream().write(request.getBytes(UTF_8));
+      assertThat(new String(socket.getInputStream().readNBytes(12), UTF_8)).endsWith("200");
+      endSeq = own;
+      bus.publish(CatalogNotificationContract.EVENTS_AVAILABLE, new EventsAvailable());
+      assertReceives(socket, own, own);
+    } finally {
+      gateway.storage.catalog.bucketsNamedAt = null;
+      try (var s3 = gateway.client()) {
+        s3.deleteBucketPolicy(b -> b.bucket("watched"));
+      }
     }
   }
 

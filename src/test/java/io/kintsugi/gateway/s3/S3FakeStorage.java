@@ -52,7 +52,7 @@ public final class S3FakeStorage extends VerticleBase {
   final AtomicLong sentBytes = new AtomicLong();
 
   private final InMemoryCatalog fake = new InMemoryCatalog();
-  private final FakeCatalogObjects catalog = fake.objects;
+  final FakeCatalogObjects catalog = fake.objects;
   private final FakeCatalogUploads uploads = fake.uploads;
   private @Nullable RuntimeEnvironment startedEnv;
 

@@ -277,6 +277,8 @@ abstract class CatalogConformance {
     call(SET_BUCKET_DOCUMENT, new SetBucketDocument(name, kind, text));
 
     assertThat(call(GET_BUCKET_DOCUMENTS, new GetBucketDocuments(name)))
+        .usingRecursiveComparison()
+        .ignoringFields("namedAt")
         .isEqualTo(
             new StoredBucketDocuments(
                 "ann",

@@ -63,6 +63,12 @@ public record SigV4Signature(
           "x-amz-signature",
           "x-amz-content-sha256");
 
+  /// Returns when the URL of an authenticated request was presigned, or null if it was not.
+  public static @Nullable Instant findTimeOfUrl(S3RequestHead head) {
+    var timestamp = isPresigned(head) ? head.param("X-Amz-Date") : null;
+    return timestamp == null ? null : parseTimestamp(timestamp, true);
+  }
+
   public static SigV4Signature parse(S3RequestHead head) {
     var authorization = head.header("authorization");
     if (isPresigned(head)) {

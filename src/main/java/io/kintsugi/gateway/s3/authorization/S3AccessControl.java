@@ -17,6 +17,7 @@ import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.s3.auth.S3Authorizer;
 import io.kintsugi.gateway.s3.auth.S3Authorizer.RequiredAccess;
+import io.kintsugi.gateway.s3.auth.SigV4Signature;
 import io.kintsugi.gateway.s3.bucket.BucketDocumentCache;
 import io.kintsugi.gateway.s3.http.S3RequestContext;
 import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
@@ -73,6 +74,7 @@ public final class S3AccessControl {
         .compose(_ -> {
           requireExpectedOwner(context, "x-amz-expected-bucket-owner", context.documents(), rules);
           rejectAnonymousOverrides(context, operation);
+          rejectUrlForEarlierBucket(context, rules);
           return required.size() > 1
               ? authorizeSource(context, access, required.getLast())
               : Future.succeededFuture();
@@ -208,6 +210,19 @@ public final class S3AccessControl {
     if (expected != null && stored.exists() && !expected.equals(rules.owner())) {
       throw S3GatewayException.accessDenied(
           "The bucket is not owned by the user in " + header + ".");
+    }
+  }
+
+  /// A URL that is older than a user's bucket was meant for an earlier one of its name. That user's
+  /// own URLs are spared, because a slow clock would refuse them right after the creation. So are
+  /// the buckets of `admin`, which may have been imported along with their URLs.
+  private void rejectUrlForEarlierBucket(S3RequestContext context, BucketAccessRules rules) {
+    var signedAt = SigV4Signature.findTimeOfUrl(context.head());
+    if (signedAt != null
+        && !rules.owner().equals(Principal.ADMIN_USER)
+        && !rules.owner().equals(context.authenticated().principal().user())
+        && context.documents().wasNamedAfter(signedAt.plusSeconds(1), env.clock().instant())) {
+      throw S3GatewayException.accessDenied("The URL was signed before the bucket was created.");
     }
   }
 

@@ -86,7 +86,11 @@ public final class BucketAccessHandlers {
       case S3Operation.GetPublicAccessBlock _ -> getBlock(context, rules);
       case S3Operation.PutPublicAccessBlock _ ->
           BufferedRequestBody.readXml(env, context, BLOCK_ROOT)
-              .map(root -> parseBlock(root).encode())
+              .map(root -> {
+                var block = parseBlock(root);
+                rules.requireNotOpenedBy(block);
+                return block.encode();
+              })
               .onSuccess(text -> context.exchange().describeChange("block=" + text))
               .compose(text -> put(context, bucket, BucketDocumentKind.PUBLIC_ACCESS_BLOCK, text));
       case S3Operation.DeletePublicAccessBlock _ ->

@@ -1,9 +1,14 @@
 package io.kintsugi.gateway.s3.handler;
 
 import io.kintsugi.common.authorization.S3Action;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.CheckCopyTags;
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.FindUpload;
 import io.kintsugi.contract.model.checksum.ObjectChecksum;
 import io.kintsugi.contract.model.object.CopyOptions;
+import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.StoredHeaders;
 import io.kintsugi.contract.model.object.VersionAttributes;
@@ -32,6 +37,7 @@ import io.kintsugi.gateway.s3.protocol.TagSet;
 import io.kintsugi.gateway.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -127,7 +133,13 @@ public final class CopyHandlers {
             || !access.object().allowsOnObject(S3Action.GET_OBJECT_TAGGING, Map.of()))) {
       return copyWithAuthorizedTags(context, copy, info, MAX_ATTEMPTS);
     }
-    var inherited = inherits ? List.of(VersionAttributes.TAG_PREFIX) : List.<String>of();
+    var inherited = new ArrayList<String>();
+    if (inherits) {
+      inherited.add(VersionAttributes.TAG_PREFIX);
+    }
+    if (inherits && isSelfCopy(copy)) {
+      inherited.add(ImportAttributes.FORMER);
+    }
     var attributes = NewVersionAttributes.of(context);
     boolean removesTags =
         !inherits
@@ -213,7 +225,12 @@ public final class CopyHandlers {
     var range = RangeHeader.parseCopyRange(head);
     var source = copy.source();
     var response =
-        checkSourceConditions(context, source)
+        findSource(context, source)
+            .compose(found -> requireRestrictingTags(copy, found).map(found))
+            .map(found ->
+                ReadPreconditions.parse(head, SOURCE_CONDITION_PREFIX).isEmpty()
+                    ? WritePrecondition.NONE
+                    : new WritePrecondition(found.etag(), null))
             .compose(condition ->
                 requestCancellable(
                     context.exchange(),
@@ -238,6 +255,32 @@ public final class CopyHandlers {
             })
             .recover(CopyHandlers::translateDeleteMarker);
     return respond(context, response);
+  }
+
+  /// An upload gets its tags when it is created, and clients that copy a large object in parts may
+  /// leave them out.
+  private Future<?> requireRestrictingTags(S3Operation.UploadPartCopy copy, ObjectInfo source) {
+    var sourceTags = VersionAttributes.tags(source.attributes());
+    if (sourceTags.isEmpty()) {
+      return Future.succeededFuture();
+    }
+    return env.bus()
+        .request(
+            CatalogMultipartContract.FIND_UPLOAD,
+            new FindUpload(copy.bucket(), copy.key(), copy.uploadId()))
+        .map(upload -> VersionAttributes.tags(upload.info().attributes()))
+        .compose(tags ->
+            env.bus()
+                .request(
+                    CatalogAttributeContract.CHECK_COPY_TAGS,
+                    new CheckCopyTags(copy.bucket(), tags, sourceTags)))
+        .compose(comparison ->
+            comparison.lacksRestriction()
+                ? Future.failedFuture(
+                    S3GatewayException.accessDenied(
+                        "The source has a tag by which a policy restricts it. Create the upload"
+                            + " with the source's tags, or copy it with CopyObject."))
+                : Future.succeededFuture());
   }
 
   /// Abandons the copy if the client gives up, so that it cannot overwrite the client's next write.

@@ -2,6 +2,7 @@ package io.kintsugi.gateway.s3.notification;
 
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.common.notification.BucketEventJson;
 import io.kintsugi.common.notification.EventMatcher;
 import io.kintsugi.contract.notification.BucketEvent;
@@ -11,6 +12,7 @@ import io.kintsugi.gateway.s3.http.S3RequestContext;
 import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.S3Operation;
+import io.kintsugi.gateway.web.document.BucketDocuments;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerResponse;
@@ -138,11 +140,22 @@ final class EventStream {
     }
     return authorizer
         .authorize(context, new S3Operation.ListenBucketNotification(last.bucket(), options))
-        .map(_ -> unsent.addAll(events.stream().filter(event -> event.seq() > position).toList()))
+        .map(bucket ->
+            unsent.addAll(
+                events.stream()
+                    .filter(event -> event.seq() > position && isCoveredBy(bucket, event))
+                    .toList()))
         .recover(cause ->
             hasAllBuckets() && S3GatewayException.from(cause).code() == S3ErrorCode.ACCESS_DENIED
                 ? Future.succeededFuture(false)
                 : Future.failedFuture(cause));
+  }
+
+  /// The right to listen to a bucket does not cover an earlier one of its name, whose events a
+  /// stream that has fallen behind may have yet to pass.
+  private boolean isCoveredBy(BucketDocuments bucket, BucketEvent event) {
+    return !bucket.wasNamedAfter(event.time(), env.clock().instant())
+        || AccessPolicy.isAdministratorOrRootKey(context.authenticated().principal());
   }
 
   /// Returns false if nothing is left or the connection has no room.

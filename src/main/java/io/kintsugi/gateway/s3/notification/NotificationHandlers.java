@@ -13,14 +13,16 @@ import io.kintsugi.gateway.s3.http.BufferedRequestBody;
 import io.kintsugi.gateway.s3.http.S3RequestContext;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.S3Operation;
+import io.kintsugi.gateway.web.document.BucketDocuments;
 import io.vertx.core.Future;
 import java.time.Duration;
 
 /// Handles the notification configuration and the event streams of buckets and trees.
 public final class NotificationHandlers {
-  /// Decides on an operation with the rights that the caller of a request has now.
+  /// Decides on an operation with the rights that the caller of a request has now, and returns the
+  /// documents that have decided.
   public interface Authorizer {
-    Future<Void> authorize(S3RequestContext context, S3Operation operation);
+    Future<BucketDocuments> authorize(S3RequestContext context, S3Operation operation);
   }
 
   private static final Duration AUTHORIZATION_PAUSE = Duration.ofMillis(1);
@@ -85,7 +87,7 @@ public final class NotificationHandlers {
 
   /// Authorizes the streams of a user one at a time and yields the event loop in between, so that
   /// neither their number nor that of buckets and policies determines how long others wait.
-  private Future<Void> authorizeInTurn(S3RequestContext context, S3Operation operation) {
+  private Future<BucketDocuments> authorizeInTurn(S3RequestContext context, S3Operation operation) {
     return authorizations.submit(
         context.authenticated().principal().user(),
         () ->

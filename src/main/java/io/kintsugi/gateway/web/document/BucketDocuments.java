@@ -13,6 +13,7 @@ import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.StoredBucketDocuments;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -50,7 +51,8 @@ public final class BucketDocuments {
             stored.digests(),
             stored.namesPeers(),
             stored.replica(),
-            stored.closure());
+            stored.closure(),
+            stored.namedAt());
     this.cache = cache;
     this.failure = failure;
   }
@@ -132,6 +134,16 @@ public final class BucketDocuments {
                   RestoredBucket.decode(text(BucketDocumentKind.RESTORED)));
     }
     return accessRules;
+  }
+
+  /// Returns whether the name may have belonged to another bucket at that time. A replica dates
+  /// from its own start, and a date in the future from a clock that was wrong, so neither tells.
+  public boolean wasNamedAfter(Instant time, Instant now) {
+    var namedAt = stored.namedAt();
+    return namedAt != null
+        && stored.namesPeers() == null
+        && namedAt.isAfter(time)
+        && !namedAt.isAfter(now);
   }
 
   public boolean isSameAs(BucketDocuments other) {

@@ -27,6 +27,7 @@ import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.RequestBatcher;
 import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper;
 import io.kintsugi.metadata.catalog.object.RetentionCap;
 import io.kintsugi.metadata.catalog.object.VersioningMode;
@@ -56,6 +57,7 @@ public final class BucketDocumentRepository {
   private static final String FIND =
       """
       SELECT n.name, found.*,
+             (SELECT coalesce(revived_at, created) FROM bucket b WHERE b.name = n.name) AS named_at,
              (SELECT names_peers FROM site_bucket s WHERE s.name = n.name) AS names_peers,
              (SELECT is_replica_bucket(s.name) FROM site_bucket s WHERE s.name = n.name) AS replica,
              (SELECT site_closure(n.name) FROM site) AS closure
@@ -155,7 +157,8 @@ public final class BucketDocumentRepository {
         digests,
         first.getBoolean("names_peers"),
         first.getBoolean("replica"),
-        closure);
+        closure,
+        SqlRows.instantOrNull(first, "named_at"));
   }
 
   private Future<List<List<Row>>> findAll(List<String> names, List<BucketDocumentKind> kinds) {

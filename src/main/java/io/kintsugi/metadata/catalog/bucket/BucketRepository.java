@@ -60,7 +60,9 @@ public final class BucketRepository {
   private static final String LABEL = "bucket_label(bucket)";
   private static final String SETTINGS =
       "k, m, class, strategy, created, version, versioning,"
-          + " settings::text, owner, soft_delete_seconds, retained_since, deleted_seq, deleted_at, ";
+          + " settings::text, owner, soft_delete_seconds, retained_since, deleted_seq, deleted_at,"
+          + " revived_at IS NOT NULL AND (SELECT content ^@ 'closed' FROM bucket_document d"
+          + " WHERE d.bucket = bucket.name AND d.kind = 'restored') IS TRUE AS is_closed, ";
   static final String COLUMNS = LABEL + ", " + SETTINGS + BucketUsageCounters.COLUMNS;
 
   private static final String FIND_TREE = "SELECT FROM tree WHERE name = $1";
@@ -387,7 +389,7 @@ public final class BucketRepository {
         row.getString("class"),
         LabeledEnum.parse(PlacementStrategy.class, row.getString("strategy")),
         settings.onShortage(),
-        BucketValidator.layoutWarning(layout),
+        toWarning(row, layout),
         row.getOffsetDateTime("created").toInstant(),
         row.getLong("version"),
         row.getString("versioning"),
@@ -402,6 +404,14 @@ public final class BucketRepository {
         row.getValue("deleted_seq") instanceof Long seq
             ? new BucketDeletion(seq, row.getOffsetDateTime("deleted_at").toInstant())
             : null);
+  }
+
+  private static @Nullable String toWarning(Row row, ErasureLayout layout) {
+    var ofLayout = BucketValidator.layoutWarning(layout);
+    return row.getBoolean("is_closed")
+        ? "Closed to all but administrators since its restore. Run 'kintsugi buckets open %s'.%s"
+            .formatted(row.getString(0), ofLayout == null ? "" : " " + ofLayout)
+        : ofLayout;
   }
 
   private static BucketSettings toSettings(Row row) {

@@ -110,6 +110,10 @@ public final class CatalogBucketHandlers {
     dispatcher.handle(
         CatalogAttributeContract.FIND_PUBLIC_OBJECTS, CHECK_FENCE, documents::findPublicObjects);
     dispatcher.handle(
+        CatalogAttributeContract.CHECK_COPY_TAGS,
+        CHECK_FENCE,
+        request -> TagPolicyQuery.compare(dispatcher.env(), databases.general(), request));
+    dispatcher.handle(
         CatalogAttributeContract.GET_BUCKET_DOCUMENTS,
         CHECK_FENCE,
         request ->
@@ -159,6 +163,7 @@ public final class CatalogBucketHandlers {
         stored.digests(),
         stored.namesPeers(),
         stored.replica(),
-        stored.closure());
+        stored.closure(),
+        stored.namedAt());
   }
 }

@@ -61,6 +61,10 @@ record RestoredAccess(Map<String, String> attributes, boolean aclReduced, boolea
     }
     var attributes = new HashMap<>(VersionAttributes.ofTags(tags));
     attributes.putAll(VersionAttributes.select(own, List.of(OWNER, ImportAttributes.FORMER)));
+    if (history.sameData() != null) {
+      attributes.putAll(
+          VersionAttributes.select(history.sameData(), List.of(ImportAttributes.FORMER)));
+    }
     var kept =
         aclOf(own).withoutPublicEntries().entries().stream()
             .flatMap(entry ->

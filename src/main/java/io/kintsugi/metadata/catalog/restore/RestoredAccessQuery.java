@@ -1,9 +1,9 @@
 package io.kintsugi.metadata.catalog.restore;
 
-import io.kintsugi.common.authorization.BucketPolicyParser;
 import io.kintsugi.common.authorization.TagRestrictions;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.metadata.catalog.bucket.TagPolicyQuery;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
@@ -76,22 +76,13 @@ final class RestoredAccessQuery {
           var bucketOwner = owner.result().iterator().next().getString(0);
           var policies =
               histories.values().stream().anyMatch(KeyHistory::hasOtherTags)
-                  ? Database.run(tx, "SELECT * FROM find_tag_policies($1)", bucket)
+                  ? Database.run(tx, TagPolicyQuery.SQL, bucket)
                       .map(found -> SqlRows.map(found, row -> row))
                   : Future.succeededFuture(List.<Row>of());
-          return policies.compose(
-              found -> env.compute(() -> decide(histories, bucketOwner, compile(bucket, found))));
+          return policies.compose(found ->
+              env.compute(
+                  () -> decide(histories, bucketOwner, TagPolicyQuery.compile(bucket, found))));
         });
-  }
-
-  private static TagRestrictions compile(String bucket, List<Row> policies) {
-    return new TagRestrictions(
-        policies.stream()
-            .map(row ->
-                row.getBoolean(0)
-                    ? BucketPolicyParser.parse(bucket, row.getString(1))
-                    : BucketPolicyParser.parseAccessPolicy(row.getString(1)))
-            .toList());
   }
 
   private static Map<String, RestoredAccess> decide(

@@ -343,7 +343,11 @@ public final class BucketSettingsResource {
     var flags = EnumSet.allOf(PublicAccessBlock.Flag.class);
     flags.removeIf(flag -> !names.contains(flag.wireName()));
     var text = flags.isEmpty() ? PublicAccessBlock.DELETED : new PublicAccessBlock(flags).encode();
-    return save(request, Section.PUBLIC_ACCESS_BLOCK, text);
+    return BucketSettingAccess.load(loader, request)
+        .compose(access -> {
+          access.rules().requireNotOpenedBy(new PublicAccessBlock(flags));
+          return save(request, Section.PUBLIC_ACCESS_BLOCK, text);
+        });
   }
 
   private Future<RestResponse> putPolicy(RestRequest request) {
