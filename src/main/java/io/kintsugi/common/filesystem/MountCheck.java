@@ -141,6 +141,22 @@ public final class MountCheck {
   /// but omits the origins on a mount that hangs.
   public static Map<String, String> findSuspects(
       Collection<OriginDefinition> origins, Path dataDir) {
+    return findSuspectRoots(resolveRoots(origins), dataDir);
+  }
+
+  /// Like [#findSuspects(Collection, Path)], but only if most origins are above suspicion. A
+  /// configuration that has half of them on the system disk probably means it.
+  public static Map<String, String> findOutliers(
+      Collection<OriginDefinition> origins, Path dataDir) {
+    var roots = resolveRoots(origins);
+    return selectOutliers(findSuspectRoots(roots, dataDir), roots.size());
+  }
+
+  static Map<String, String> selectOutliers(Map<String, String> suspects, int originCount) {
+    return suspects.size() * 2 < originCount ? suspects : Map.of();
+  }
+
+  private static Map<String, Path> resolveRoots(Collection<OriginDefinition> origins) {
     var probes = new LinkedHashMap<String, MountProbe<Path>>();
     for (var origin : origins) {
       var path = origin.settings().get("path");
@@ -154,6 +170,10 @@ public final class MountCheck {
     var roots = new LinkedHashMap<String, Path>();
     probes.forEach(
         (id, probe) -> probe.await(RESOLVE_TIMEOUT).ifPresent(root -> roots.put(id, root)));
+    return roots;
+  }
+
+  private static Map<String, String> findSuspectRoots(Map<String, Path> roots, Path dataDir) {
     try {
       return ofDisks(MountTable.entries()).findSuspects(roots, RealPaths.resolve(dataDir));
     } catch (IOException _) {

@@ -45,6 +45,13 @@ class MountCheckTest {
   }
 
   @Test
+  void directoryOnTheSystemDiskStandsOutOnlyAmongMoreDisks() {
+    assertThat(MountCheck.selectOutliers(Map.of("c", ""), 3)).containsOnlyKeys("c");
+    assertThat(MountCheck.selectOutliers(Map.of("b", ""), 2)).isEmpty();
+    assertThat(MountCheck.selectOutliers(Map.of("b", "", "c", ""), 3)).isEmpty();
+  }
+
+  @Test
   void containerMayKeepAnOriginOnTheVolumeOfItsDataDirectory() {
     var container = new MountCheck(Stream.of("/", "/var", "/d/a").map(Path::of).toList(), true);
     assertThat(suspects(container, "/d/a", "/var/b", "/d/c")).containsExactly("/d/c");

@@ -41,6 +41,7 @@ import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -54,6 +55,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -226,6 +228,17 @@ public final class OriginRegistry {
   /// @param others the origins of this node with which it is compared
   Future<List<OriginFinding>> inspectMount(
       OriginDefinition definition, Collection<OriginDefinition> others) {
+    return inspectMount(definition, others, MountCheck::findSuspects);
+  }
+
+  Future<List<OriginFinding>> inspectMount(OriginDefinition definition) {
+    return inspectMount(definition, reachableDefinitions().toList());
+  }
+
+  private Future<List<OriginFinding>> inspectMount(
+      OriginDefinition definition,
+      Collection<OriginDefinition> others,
+      BiFunction<Collection<OriginDefinition>, Path, Map<String, String>> check) {
     var dataDir = config.access().dataDir();
     if (dataDir == null || definition.kind() != OriginKind.LOCAL) {
       return Future.succeededFuture(List.of());
@@ -234,7 +247,7 @@ public final class OriginRegistry {
     origins.removeIf(other -> other.id().equals(definition.id()));
     origins.add(definition.toBuilder().enabled(true).build());
     return vertx
-        .executeBlocking(() -> MountCheck.findSuspects(origins, dataDir), false)
+        .executeBlocking(() -> check.apply(origins, dataDir), false)
         .map(suspects ->
             Stream.ofNullable(Objects.requireNonNull(suspects).get(definition.id()))
                 .map(text ->
@@ -243,10 +256,6 @@ public final class OriginRegistry {
                                 .formatted(text))
                         .withRisk(Risk.UNMOUNTED_DISK))
                 .toList());
-  }
-
-  Future<List<OriginFinding>> inspectMount(OriginDefinition definition) {
-    return inspectMount(definition, reachableDefinitions().toList());
   }
 
   /// Returns a blocking task that runs [OriginLocationGuard#admit].
@@ -874,7 +883,7 @@ public final class OriginRegistry {
         .run(() -> OriginSurvey.inspectShardServer(driver, false))
         .onComplete(_ -> executor.close())
         .compose(server ->
-            inspectMount(definition)
+            inspectMount(definition, reachableDefinitions().toList(), MountCheck::findOutliers)
                 .map(mount -> Stream.concat(server.stream(), mount.stream()).toList()));
   }
 
