@@ -63,6 +63,7 @@ paths:
       description: >-
         Fails with 400 for a tree or a time outside the history, and with 409 during another restore
         or an import, or if the name of a deleted bucket is in use.
+      x-risks: [wider-access]
       tags: [buckets]
       x-permission: admin
       requestBody:

@@ -322,6 +322,28 @@ class BucketAuthorizationIT {
     assertThat(anonymousGet("public/a")).isEqualTo(403);
     var block = ann.getPublicAccessBlock(r -> r.bucket(bucket)).publicAccessBlockConfiguration();
     assertThat(block.blockPublicPolicy()).isTrue();
+
+    // Terraform removes the settings of a bucket before the bucket.
+    List<Runnable> removals =
+        List.of(
+            () -> ann.deleteBucketPolicy(r -> r.bucket(bucket)),
+            () -> ann.deletePublicAccessBlock(r -> r.bucket(bucket)));
+    for (var removal : removals) {
+      var request = JsonObject.of("to", retainFromNow());
+      removal.run();
+      deleteBucketAfterAMoment();
+
+      var warnings = restore(request).getJsonArray("warnings");
+
+      assertThat(read(reader, "secret/a")).isEqualTo(DENIED);
+      assertThat(warnings.encode()).contains("buckets open " + bucket);
+      assertThat(cli("buckets open " + bucket).code()).isZero();
+      assertThat(read(reader, "secret/a")).isEqualTo(OK);
+    }
+  }
+
+  private CliResult cli(String command) {
+    return CliResult.run(Map.of("KINTSUGI_URL", node.httpUrl()), command.split(" ", -1));
   }
 
   @Test
@@ -349,7 +371,7 @@ class BucketAuthorizationIT {
     assertThat(rest.get("/api/v1/buckets/" + name).data().getString("warning")).contains("Closed");
     assertThat(read(root, "secret/a")).isEqualTo(OK);
 
-    var opened = CliResult.run(Map.of("KINTSUGI_URL", node.httpUrl()), "buckets", "open", name);
+    var opened = cli("buckets open " + name);
     assertThat(opened.code()).as(opened.toString()).isZero();
     assertThat(read(stranger, "public/a")).isEqualTo(OK);
     assertThat(read(stranger, "secret/a")).isEqualTo(DENIED);
@@ -368,6 +390,9 @@ class BucketAuthorizationIT {
     restore(JsonObject.of("to", moment));
 
     assertThat(read(next, "secret/a")).isEqualTo(DENIED);
+    var outdated = cli("buckets set " + bucket + "~1 --soft-delete off --confirm-purge");
+    assertThat(outdated.code()).isNotZero();
+    assertThat(outdated.toString()).contains("buckets list --deleted");
   }
 
   @Test
@@ -408,6 +433,32 @@ class BucketAuthorizationIT {
     ann.putObjectAcl(r -> r.bucket(bucket).key("deleted").acl("private"));
     assertThat(restore(request).getJsonObject("counts").getInteger("unchanged")).isEqualTo(8);
     assertThat(read(bob, "deleted")).isEqualTo(DENIED);
+
+    // Another Deny needs no consent, but an Allow that came after the deletion does.
+    ann.deleteObject(r -> r.bucket(bucket).key("secret/a"));
+    var denial = statement("Deny", EVERYONE, "GetObject", "/*", secret);
+    setPolicy(statement("Deny", BOB, "PutObject", "/*", "{}"), denial);
+    restore(request);
+    ann.deleteObject(r -> r.bucket(bucket).key("secret/a"));
+    setPolicy(statement("Allow", EVERYONE, "GetObject", "/*", "{}"), denial);
+    var path = "/api/v1/buckets/" + bucket + "/restores";
+    for (var body : List.of(request, JsonObject.of())) {
+      var refused = rest.call("POST", path, body.encode());
+      assertThat(refused.status()).isEqualTo(409);
+      assertThat(refused.response().body()).contains("wider-access");
+    }
+    assertThat(restore(request.copy().put("dry_run", true)).getJsonArray("warnings").encode())
+        .contains("wider");
+    ann.deleteObject(r -> r.bucket(bucket).key("public/a"));
+    restore(JsonObject.of("prefixes", JsonArray.of("public/")));
+    assertThat(List.of(anonymousGet("public/a"), anonymousGet("secret/a")))
+        .containsExactly(200, 403);
+    var accepted =
+        cli(
+            "buckets restore %s --to %s --accept-risk wider-access"
+                .formatted(bucket, request.getString("to")));
+    assertThat(accepted.code()).as(accepted.toString()).isZero();
+    assertThat(anonymousGet("secret/a")).isEqualTo(200);
   }
 
   /// Turns on soft delete, and returns a time to restore to.

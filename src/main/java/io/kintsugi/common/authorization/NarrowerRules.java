@@ -144,7 +144,7 @@ public final class NarrowerRules {
   }
 
   /// Leaves out their ids, which have no effect.
-  private static List<JsonNode> statementsOf(String policy) {
+  static List<JsonNode> statementsOf(String policy) {
     if (policy.isEmpty()) {
       return List.of();
     }
@@ -154,7 +154,7 @@ public final class NarrowerRules {
         .toList();
   }
 
-  private static boolean isAllow(JsonNode statement) {
+  static boolean isAllow(JsonNode statement) {
     return statement.path("Effect").asText().equals("Allow");
   }
 }

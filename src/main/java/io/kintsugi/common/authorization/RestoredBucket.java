@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
 /// What restricts a bucket that was deleted and restored. It is stored as text, for example `closed
 /// payroll`.
 ///
-/// @param closed whether only administrators can use it, because its policy is lost or the grants
-///   for its name were not meant for it
+/// @param closed whether only administrators can use it, because it may have lost a restriction or
+///   the grants for its name were not meant for it
 /// @param formerNames its other names, whose Deny statements in access policies still apply
 @Pure
 public record RestoredBucket(boolean closed, List<String> formerNames) {

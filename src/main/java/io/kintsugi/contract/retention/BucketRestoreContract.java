@@ -1,6 +1,7 @@
 package io.kintsugi.contract.retention;
 
 import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
@@ -103,7 +104,12 @@ public final class BucketRestoreContract {
       boolean dryRun) {}
 
   /// Revives the bucket if it is deleted, under `newName` if that is given.
-  public record NewRestore(String bucket, @Nullable String newName, RestoreScope scope) {}
+  public record NewRestore(
+      String bucket, @Nullable String newName, RestoreScope scope, AcceptedRisks accepted) {
+    public NewRestore(String bucket, @Nullable String newName, RestoreScope scope) {
+      this(bucket, newName, scope, AcceptedRisks.NONE);
+    }
+  }
 
   public record RestoreId(String bucket, String id) {}
 
@@ -112,6 +118,7 @@ public final class BucketRestoreContract {
   /// @param counts keys by the label of their [RestoreEffect], and [#ACL_REDUCED]
   /// @param complete whether soft delete covers the time
   /// @param closes whether it brings back a deleted bucket for administrators only
+  /// @param exposes whether it brings data into a live bucket whose access has been widened since
   public record Restore(
       RestoreId id,
       RestoreScope scope,
@@ -120,6 +127,7 @@ public final class BucketRestoreContract {
       boolean complete,
       boolean hasExpiry,
       boolean closes,
+      boolean exposes,
       Instant started,
       @Nullable Instant finished,
       @Nullable String error) {}

@@ -40,7 +40,21 @@ public final class BucketChanges {
   public record BucketRevived(long deletedSeq, String name) {}
 
   /// A document of a bucket or tree; a null `content` removes it.
-  public record BucketDocumentSet(String bucket, String kind, @Nullable String content) {}
+  ///
+  /// @param widens true if the change grants a right or lifts a restriction, and otherwise null
+  public record BucketDocumentSet(
+      String bucket,
+      String kind,
+      @Nullable String content,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Boolean widens) {
+    public BucketDocumentSet(String bucket, String kind, @Nullable String content) {
+      this(bucket, kind, content, null);
+    }
+
+    public BucketDocumentSet wideningIf(boolean wider) {
+      return wider ? new BucketDocumentSet(bucket, kind, content, true) : this;
+    }
+  }
 
   private BucketChanges() {}
 }

@@ -70,7 +70,8 @@ class DeletedBucketIT {
     var env = VertxEnvironment.of(catalog.vertx, TestVerticles.PROCESS);
     var pool = PgPoolFactory.open(catalog.vertx, catalog.address, 1);
     var db = new Database(pool, env, new CatalogRollbackDetector());
-    CatalogFixture.await(db.inTransaction(tx -> DeletedBuckets.revive(tx, seq, name).map(true)));
+    CatalogFixture.await(
+        db.inTransaction(tx -> DeletedBuckets.revive(tx, seq, name, false).map(true)));
   }
 
   @Test
@@ -118,6 +119,10 @@ class DeletedBucketIT {
     catalog.call(CREATE_BUCKET, new CreateBucket("photos", null, null, null, documents, "ann"));
     catalog.call(UPDATE_BUCKET, UpdateBucket.ofSoftDelete("photos", 900, false));
     writeAndDelete("photos");
+    catalog.call(
+        CatalogAttributeContract.SET_BUCKET_DOCUMENT,
+        new SetBucketDocument("photos", BucketDocumentKind.ACL, "ann;ann=FULL_CONTROL,eve=READ"));
+    assertThat(catalog.sql("SELECT count(access_widened) FROM bucket")).isOne();
     long seq = deleteBucket("photos");
     for (int i = 0; i < 3; i++) {
       assertThat(catalog.createBucket("photos").softDeleteSeconds()).isEqualTo(900);

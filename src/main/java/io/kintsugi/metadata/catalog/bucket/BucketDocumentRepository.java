@@ -2,6 +2,7 @@ package io.kintsugi.metadata.catalog.bucket;
 
 import io.kintsugi.common.authorization.AclGeneration;
 import io.kintsugi.common.authorization.PublicAccessBlock;
+import io.kintsugi.common.authorization.WiderRules;
 import io.kintsugi.common.journal.StoredPolicyCodec;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
@@ -19,6 +20,7 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.changelog.BucketChanges.BucketDocumentSet;
 import io.kintsugi.core.changelog.ChangeKind;
@@ -37,6 +39,7 @@ import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.nio.charset.StandardCharsets;
+import java.time.OffsetDateTime;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -229,8 +232,41 @@ public final class BucketDocumentRepository {
                 .plan(tx, request)
                 .compose(changes -> lockOwner(tx, name, request.kind()).map(changes))
                 .compose(changes -> DocumentQuota.requireRoom(tx, name, kind, content).map(changes))
+                .compose(changes -> markWidening(tx, derived.env(), request, changes))
                 .compose(changes -> applyAndLog(tx, changes, kind, expected)))
         .map(_ -> new EmptyResponse());
+  }
+
+  /// Marks the requested change among `changes`, and its bucket, if it widens access.
+  private static Future<List<BucketDocumentSet>> markWidening(
+      SqlConnection tx,
+      RuntimeEnvironment env,
+      SetBucketDocument request,
+      List<BucketDocumentSet> changes) {
+    var kind = request.kind().storedName();
+    return Database.run(tx, LOCK_DOCUMENT, request.bucket(), kind)
+        .compose(rows -> {
+          var before = rows.size() == 0 ? null : rows.iterator().next().getString(0);
+          return env.compute(() -> WiderRules.widens(request.kind(), before, request.content()));
+        })
+        .map(wider ->
+            changes.stream()
+                .map(each -> each.wideningIf(wider && each.kind().equals(kind)))
+                .toList())
+        .compose(marked ->
+            SequentialFutures.forEach(marked, change -> recordWidening(tx, change, null))
+                .map(marked));
+  }
+
+  /// Notes the time of a change that widens access, for later restores.
+  ///
+  /// @param at null for the time of the transaction, which the journal gets too
+  public static Future<?> recordWidening(
+      SqlConnection tx, BucketDocumentSet change, @Nullable OffsetDateTime at) {
+    var sql = "UPDATE bucket SET access_widened = coalesce($2, now()) WHERE name = $1";
+    return change.widens() == null
+        ? Future.succeededFuture()
+        : Database.run(tx, sql, change.bucket(), at);
   }
 
   /// @param expected what the document of this kind must be at present, unless it is null

@@ -45,7 +45,9 @@ public final class DeletedBuckets {
   private DeletedBuckets() {}
 
   /// Gives a deleted bucket a name again. It has no objects until they are restored.
-  public static Future<?> revive(SqlConnection tx, long deletedSeq, String name) {
+  ///
+  /// @param widened whether access to it is wider than at the restored time, which closes it
+  public static Future<?> revive(SqlConnection tx, long deletedSeq, String name, boolean widened) {
     if (name.startsWith(".")) {
       throw KintsugiException.invalid("Invalid bucket name: it must not start with a dot.");
     }
@@ -60,7 +62,7 @@ public final class DeletedBuckets {
         .compose(_ -> BucketRepository.failIf(tx, taken, name, conflict))
         .compose(_ -> BucketDocumentRepository.awaitNameReleased(tx, name))
         .compose(_ -> Database.run(tx, LOCK_DELETED, deletedSeq))
-        .map(rows -> restrictionsOf(BucketRepository.requireRow(rows, name), name))
+        .map(rows -> restrictionsOf(BucketRepository.requireRow(rows, name), name, widened))
         .compose(documents ->
             Database.run(tx, "SELECT revive_bucket($1, $2, now())", deletedSeq, name)
                 .compose(_ -> RetentionPolicyRepository.exemptFromGlobalRules(tx, name))
@@ -83,14 +85,17 @@ public final class DeletedBuckets {
   }
 
   /// Returns whether the bucket of a row is deleted, and would be closed under this name.
-  public static boolean returnsClosed(Row bucket, String name) {
+  public static boolean returnsClosed(Row bucket, String name, boolean widened) {
     var deletedName = bucket.getString("deleted_name");
     return deletedName != null
-        && !(deletedName.equals(name) && members(bucket, "deleted_documents").containsKey("open"));
+        && (widened
+            || !deletedName.equals(name)
+            || !members(bucket, "deleted_documents").containsKey("open"));
   }
 
   /// Returns the documents that `revive_bucket` does not bring back by itself.
-  private static Map<BucketDocumentKind, String> restrictionsOf(Row bucket, String name) {
+  private static Map<BucketDocumentKind, String> restrictionsOf(
+      Row bucket, String name, boolean widened) {
     var oldName = bucket.getString("deleted_name");
     var kept = members(bucket, "deleted_documents");
     var documents = new EnumMap<BucketDocumentKind, String>(BucketDocumentKind.class);
@@ -107,7 +112,7 @@ public final class DeletedBuckets {
     members(bucket, "former_names").forEach(former -> names.add((String) former.getValue()));
     names.add(oldName);
     names.remove(name);
-    var restored = new RestoredBucket(returnsClosed(bucket, name), List.copyOf(names));
+    var restored = new RestoredBucket(returnsClosed(bucket, name, widened), List.copyOf(names));
     documents.put(BucketDocumentKind.RESTORED, restored.encode());
     return documents;
   }

@@ -8,6 +8,7 @@ import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 import static java.util.stream.Collectors.toMap;
 
+import io.kintsugi.common.authorization.WiderRules;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
@@ -352,7 +353,7 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
     var changed = new ArrayList<>(List.of(BucketDocumentKind.values()));
     changed.removeIf(kind -> Objects.equals(documents.get(kind), present.documents().get(kind)));
     return SequentialFutures.forEach(
-            changed, kind -> setDocument(tx, sequencer, wanted.name(), kind, documents.get(kind)))
+            changed, kind -> setDocument(tx, sequencer, present, kind, documents.get(kind)))
         .compose(_ ->
             Database.run(
                 tx,
@@ -382,18 +383,25 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
   private Future<?> setDocument(
       SqlConnection tx,
       ChangeSequencer sequencer,
-      String name,
+      SiteBucket present,
       BucketDocumentKind kind,
       @Nullable String text) {
+    var name = present.name();
     if (kind == LIFECYCLE) {
       return RetentionPolicyRepository.replace(dispatcher.env(), tx, name, text);
     }
     if (text != null) {
       BucketDocumentRepository.requireValid(kind, text);
     }
-    var change = new BucketDocumentSet(name, kind.storedName(), text);
-    sequencer.addChange(ChangeKind.BUCKET_DOCUMENT_SET, change);
-    return BucketDocumentRepository.apply(tx, change);
+    return dispatcher
+        .env()
+        .compute(() -> WiderRules.widens(kind, present.documents().get(kind), text))
+        .compose(wider -> {
+          var change = new BucketDocumentSet(name, kind.storedName(), text).wideningIf(wider);
+          sequencer.addChange(ChangeKind.BUCKET_DOCUMENT_SET, change);
+          return BucketDocumentRepository.recordWidening(tx, change, null)
+              .compose(_ -> BucketDocumentRepository.apply(tx, change));
+        });
   }
 
   private Future<EmptyResponse> delete(DeleteBucket request) {

@@ -192,8 +192,7 @@ public final class ChangeReplayer {
           WriteIntentRepository.replay(tx, decode(change, IntentRetained.class));
       case WRITE_INTENT_COMPLETED ->
           WriteIntentRepository.replayCompletion(tx, decode(change, IntentCompleted.class));
-      case BUCKET_DOCUMENT_SET ->
-          BucketDocumentRepository.apply(tx, decode(change, BucketDocumentSet.class));
+      case BUCKET_DOCUMENT_SET -> setDocument(change, decode(change, BucketDocumentSet.class));
       case DATA_KEYS_REWRAPPED -> KeyRepository.apply(tx, decode(change, DataKeysRewrapped.class));
       case VERSION_ATTRIBUTES_SET ->
           VersionAttributeUpdater.apply(tx, decode(change, AttributesSet.class));
@@ -242,6 +241,11 @@ public final class ChangeReplayer {
   private Future<?> deleteBucket(Change change, String name) {
     return run("SELECT delete_bucket($1, $2, $3)", name, change.seq(), timeOf(change))
         .compose(_ -> BucketDocumentRepository.deleteAll(tx, name));
+  }
+
+  private Future<?> setDocument(Change change, BucketDocumentSet body) {
+    return BucketDocumentRepository.recordWidening(tx, body, timeOf(change))
+        .compose(_ -> BucketDocumentRepository.apply(tx, body));
   }
 
   private Future<?> reviveBucket(Change change, BucketRevived body) {

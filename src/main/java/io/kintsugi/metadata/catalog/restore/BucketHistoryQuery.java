@@ -39,7 +39,7 @@ final class BucketHistoryQuery {
   /// versions, what the node has removed by inference gives a history that may have gaps.
   static final String BUCKETS =
       """
-      SELECT b.*, clock_timestamp() AS now,
+      SELECT b.*, clock_timestamp() AS now, corrected_time(access_widened) AS widened,
              corrected_time(CASE WHEN versioning IS NULL AND (
                SELECT min(r.bucket_id) FROM retained_version r
                 WHERE r.bucket_id = b.bucket_id AND (undoable OR kept)) IS NULL AND (

@@ -20,6 +20,7 @@ import io.kintsugi.contract.retention.BucketRestoreContract.RestoreScope;
 import io.kintsugi.contract.retention.BucketRestoreContract.RestoreState;
 import io.kintsugi.contract.retention.BucketRestoreContract.Restores;
 import io.kintsugi.contract.retention.RetentionContract.SweepPhase;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -81,9 +82,9 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
            WHERE n >= CASE WHEN $8 OR finished < (SELECT trusted_now()) - interval '7 days' THEN 100 ELSE 10000 END)
       )
       INSERT INTO bucket_restore (id, bucket, bucket_created, to_time, prefixes, keys, version_id,
-        remove_newer, dry_run, retained_since, has_expiry, started, started_seq, closes)
+        remove_newer, dry_run, retained_since, has_expiry, started, started_seq, closes, exposes)
       SELECT $1, coalesce(name, deleted_name), created, $3, $4, $5, $6, $7, $8, retained_since, $9,
-             clock_timestamp(), (SELECT seq FROM change_sequence), $10
+             clock_timestamp(), (SELECT seq FROM change_sequence), $10, $11
         FROM bucket WHERE bucket_id = $2 RETURNING *
       """;
 
@@ -152,22 +153,34 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
     return db.inTransactionAtMostOnce(tx -> {
       AdvisoryLocks.lockExclusive(tx, "/restores");
       return BucketHistoryQuery.findBucket(tx, request.bucket(), request.scope().to())
-          .compose(bucket -> insert(tx, request, bucket));
+          .compose(bucket ->
+              WidenedAccessQuery.run(tx, bucket, request.bucket(), request.scope())
+                  .compose(widened -> insert(tx, request, bucket, widened)));
     });
   }
 
-  private Future<Restore> insert(SqlConnection tx, NewRestore request, Row bucket) {
+  /// If access has been widened, a deleted bucket returns closed. Closing a live one would lock out
+  /// its clients, so there the caller decides.
+  private Future<Restore> insert(
+      SqlConnection tx, NewRestore request, Row bucket, boolean widened) {
     var scope = request.scope();
     var name = targetName(request);
     var keys = scope.keys().toArray(String[]::new);
     var versionId = scope.versionId() == null ? null : SqlIds.uuid(scope.versionId());
     var deletedSeq = bucket.getLong("deleted_seq");
+    boolean exposes = widened && deletedSeq == null;
     return Database.run(tx, OBSTACLES, name, versionId, bucket.getInteger("bucket_id"), keys)
         .compose(rows -> {
           requireStartable(request, bucket, rows.iterator().next());
+          if (exposes && !scope.dryRun()) {
+            var consequence =
+                "Access to bucket %s was widened at %s, so the restored objects may become readable to users who could not read them before, or to everyone. Check the bucket's policy, ACL and public access block first."
+                    .formatted(name, BucketHistoryQuery.time(bucket, "widened"));
+            request.accepted().require(Risk.WIDER_ACCESS, consequence);
+          }
           return scope.dryRun() || deletedSeq == null
               ? Future.succeededFuture()
-              : DeletedBuckets.revive(tx, deletedSeq, name).mapEmpty();
+              : DeletedBuckets.revive(tx, deletedSeq, name, widened).mapEmpty();
         })
         .compose(_ -> RetentionPolicyRepository.loadEffectiveRules(env, tx, name))
         .compose(rules ->
@@ -183,7 +196,8 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
                 scope.removeNewer(),
                 scope.dryRun(),
                 rules.stream().anyMatch(rule -> ObjectExpirer.appliesTo(rule, SweepPhase.CURRENT)),
-                DeletedBuckets.returnsClosed(bucket, name)))
+                DeletedBuckets.returnsClosed(bucket, name, widened),
+                exposes))
         .map(rows -> toRestore(requireRow(rows)));
   }
 
@@ -373,6 +387,7 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
         BucketHistoryQuery.isComplete(row, to),
         row.getBoolean("has_expiry"),
         row.getBoolean("closes"),
+        row.getBoolean("exposes"),
         BucketHistoryQuery.time(row, "started"),
         SqlRows.instantOrNull(row, "finished"),
         row.getString("error"));

@@ -139,6 +139,12 @@ public record BucketResource(RuntimeEnvironment env) {
           if (!failure.is(FailureCode.NOT_FOUND)) {
             return Future.failedFuture(failure);
           }
+          if (name.contains("~")) {
+            return Future.failedFuture(
+                KintsugiException.notFound(
+                    "There is no deleted bucket %s, or it cannot take this change: only its layout and its soft delete period can be set, and soft delete not to off. See 'kintsugi buckets list --deleted'."
+                        .formatted(name)));
+          }
           return VersionEtags.mustExist(httpRequest)
               ? Future.failedFuture(
                   KintsugiException.of(

@@ -90,8 +90,10 @@ public record BucketRestoreResource(RuntimeEnvironment env) {
   }
 
   private Future<RestResponse> start(RestRequest request) {
+    var accepted = request.acceptedRisks();
     var restore =
-        request.body(body -> new NewRestore(request.bucket(), body.text("as"), readScope(body)));
+        request.body(
+            body -> new NewRestore(request.bucket(), body.text("as"), readScope(body), accepted));
     return env.bus()
         .request(BucketRestoreContract.START_RESTORE, restore)
         .map(started -> new RestResponse.Data(ACCEPTED, toJson(started), Map.of()));
@@ -141,9 +143,13 @@ public record BucketRestoreResource(RuntimeEnvironment env) {
       warnings.add(
           "Expiry rules apply to this bucket. They spare the restored objects for seven days, so check them before then.");
     }
+    if (restore.exposes()) {
+      warnings.add(
+          "Access to the bucket is wider than it was for this data, which may become readable to more users, or to everyone. Check the bucket's policy, ACL and public access block.");
+    }
     if (restore.closes()) {
       warnings.add(
-          "The bucket returns closed to all but administrators, because its name has belonged to other data or its policy was not kept. Check the grants for its name and its policy, then run 'kintsugi buckets open %s'."
+          "The bucket returns closed to all but administrators, because its name has belonged to other data, its policy was not kept, or access to it was widened before its deletion. Check the grants for its name and its policy, then run 'kintsugi buckets open %s'."
               .formatted(restore.id().bucket()));
     }
     return JsonObject.of("id", restore.id().id(), "bucket", restore.id().bucket())

@@ -48,6 +48,7 @@ class BucketRestoreResourceTest extends RestFixture {
             false,
             true,
             true,
+            true,
             TIME,
             null,
             null);
@@ -63,7 +64,7 @@ class BucketRestoreResourceTest extends RestFixture {
             "kintsugi buckets restore photos --prefix=-a/ --key='it'\\''s $x' --to "
                 + TIME
                 + " --remove-newer");
-    assertThat(started.getJsonArray("warnings")).hasSize(3);
+    assertThat(started.getJsonArray("warnings")).hasSize(4);
     call("GET", "/restores", null, 200);
     call("GET", "/restores/{id}", null, 200);
     call("DELETE", "/restores/{id}", null, 200);
