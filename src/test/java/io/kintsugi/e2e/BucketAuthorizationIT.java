@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.contract.model.object.FormerAccess;
 import io.kintsugi.gateway.rest.RestTestClient;
 import io.kintsugi.gateway.s3.RawS3Client;
 import io.kintsugi.tool.cli.CliResult;
@@ -459,6 +460,79 @@ class BucketAuthorizationIT {
                 .formatted(bucket, request.getString("to")));
     assertThat(accepted.code()).as(accepted.toString()).isZero();
     assertThat(anonymousGet("secret/a")).isEqualTo(200);
+  }
+
+  @Test
+  void copyKeepsTheTagsThatARejoinHasKeptButGetsItsOwnAcl() throws Exception {
+    var secret = "{'StringEquals':{'s3:ExistingObjectTag/class':'secret'}}";
+    setPolicy(statement("Deny", BOB, "GetObject", "/*", secret));
+    var reader = createKey("bob", JsonObject.of(bucket, "read"));
+    putAsAfterRejoin("k", Map.of("tag:class", "secret"));
+    putAsAfterRejoin("harmless", Map.of("tag:color", "red"));
+
+    assertThat(copy(ann, "k", _ -> {})).isEqualTo(OK);
+    assertThat(copy(ann, "copy", r -> r.destinationKey("again").taggingDirective("REPLACE")))
+        .isEqualTo(OK);
+    assertThat(copy(ann, "k", r -> r.destinationKey("k").metadataDirective("REPLACE")))
+        .isEqualTo(OK);
+    assertThat(copy(ann, "harmless", r -> r.destinationKey("shared").grantRead("id=bob")))
+        .isEqualTo(OK);
+
+    assertThat(Stream.of("copy", "again", "k").map(key -> read(reader, key))).containsOnly(DENIED);
+    assertThat(read(bob, "shared")).isEqualTo(OK);
+    assertThat(
+            List.of(copyPart("k", null), copyPart("k", "class=secret"), copyPart("harmless", null)))
+        .containsExactly(DENIED, OK, OK);
+  }
+
+  @Test
+  void aclThatARejoinHasKeptIsShownAndOutlastsARestore() throws Exception {
+    putAsAfterRejoin("k", Map.of("acl", "ann=FULL_CONTROL", "tag:color", "red"));
+    var shown = ann.getObjectAcl(r -> r.bucket(bucket).key("k")).grants();
+    var request = JsonObject.of("to", retainFromNow());
+    copy(ann, "k", r -> r.destinationKey("k").metadataDirective("REPLACE").grantRead("id=bob"));
+    ann.deleteObject(r -> r.bucket(bucket).key("k"));
+
+    restore(request);
+
+    assertThat(List.of(read(ann, "k"), read(bob, "k"))).containsExactly(OK, DENIED);
+    assertThat(shown).isEmpty();
+  }
+
+  @Test
+  void restoreTakesTheRestrictionsThatARejoinHasKeptForALaterVersion() throws Exception {
+    var secret = "{'StringEquals':{'s3:ExistingObjectTag/class':'secret'}}";
+    setPolicy(statement("Deny", BOB, "GetObject", "/*", secret));
+    var keys = List.of("tagged", "withdrawn");
+    keys.forEach(key -> put(ann, key, r -> r.grantRead("id=bob")));
+    var request = JsonObject.of("to", retainFromNow());
+    var other = RequestBody.fromString("other");
+    keys.forEach(key -> ann.putObject(r -> r.bucket(bucket).key(key), other));
+    overwriteByRejoin("tagged", Map.of("acl", "bob=READ", "tag:class", "secret"));
+    overwriteByRejoin("withdrawn", Map.of("acl", "ann=FULL_CONTROL"));
+
+    restore(request);
+
+    assertThat(keys.stream().map(key -> read(bob, key))).containsOnly(DENIED);
+  }
+
+  private void putAsAfterRejoin(String key, Map<String, String> former) throws Exception {
+    put(ann, key, _ -> {});
+    overwriteByRejoin(key, former);
+  }
+
+  /// Leaves the object without tags and shared with Bob, and with these former attributes.
+  private void overwriteByRejoin(String key, Map<String, String> former) throws Exception {
+    var attributes = new JsonObject(Map.copyOf(FormerAccess.remember(former, Map.of())));
+    new NodeDatabase(node.data())
+        .execute(
+            """
+            UPDATE version SET attributes = attributes || '%s' WHERE version_id = (
+              SELECT version_id FROM object JOIN bucket USING (bucket_id)
+               WHERE name = '%s' AND key = '%s')
+            """
+                .formatted(attributes.encode(), bucket, key));
+    ann.putObjectAcl(r -> r.bucket(bucket).key(key).grantRead("id=bob"));
   }
 
   /// Turns on soft delete, and returns a time to restore to.

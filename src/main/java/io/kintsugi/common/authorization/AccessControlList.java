@@ -82,6 +82,27 @@ public record AccessControlList(List<Entry> entries) {
         : this;
   }
 
+  /// Returns the entries of either ACL that both allow. The owner's entries in this one remain.
+  AccessControlList narrowedTo(AccessControlList other, String owner) {
+    var common =
+        Stream.concat(entries.stream(), other.entries.stream())
+            .filter(entry ->
+                entry.grantee().equals(owner)
+                    ? entries.contains(entry)
+                    : covers(entry) && other.covers(entry));
+    return new AccessControlList(common.distinct().toList());
+  }
+
+  private boolean covers(Entry wanted) {
+    return entries.stream()
+        .filter(entry -> entry.includes(wanted.permission()))
+        .map(Entry::grantee)
+        .anyMatch(grantee ->
+            grantee.equals(wanted.grantee())
+                || grantee.equals(ALL_USERS)
+                || (grantee.equals(AUTHENTICATED_USERS) && !wanted.grantee().equals(ALL_USERS)));
+  }
+
   /// Returns whether there is an entry for anyone but these two users, who may be the same.
   public boolean sharesBeyond(String owner, String bucketOwner) {
     return entries.stream()

@@ -254,6 +254,15 @@ public final class BucketAccessRules {
         : inEffect(AccessControlList.decode(stored));
   }
 
+  /// Returns the ACL of an object without what a rejoin keeps from applying.
+  public AccessControlList appliedAclOf(Map<String, String> attributes) {
+    var acl = aclOf(attributes);
+    for (var former : FormerAccess.statesOf(attributes)) {
+      acl = acl.narrowedTo(aclOf(former), ownerOf(attributes));
+    }
+    return acl;
+  }
+
   /// Returns the attributes that store the owner and the ACL of an object, without the defaults.
   public Map<String, String> toAttributes(String objectOwner, AccessControlList acl) {
     var attributes = new HashMap<String, String>();

@@ -66,11 +66,16 @@ public final class TagRestrictions {
     return result;
   }
 
-  /// Returns whether a copy with these tags would be more open than with the rest of its source's.
-  public boolean lacksRestriction(Map<String, String> tags, Map<String, String> sourceTags) {
+  /// Returns whether a copy with these tags would be more open than with the rest of its source's,
+  /// or than with any that a rejoin has kept for the source.
+  public boolean lacksRestriction(
+      Map<String, String> tags,
+      Map<String, String> sourceTags,
+      List<Map<String, String>> formerTags) {
     var complete = new HashMap<>(sourceTags);
     complete.putAll(tags);
-    return opensMore(tags, complete);
+    return opensMore(tags, complete)
+        || formerTags.stream().anyMatch(former -> opensMore(tags, former));
   }
 
   private Map<String, String> stricter(Map<String, String> present, Map<String, String> other) {

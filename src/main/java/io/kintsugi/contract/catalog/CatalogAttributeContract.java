@@ -184,8 +184,12 @@ public final class CatalogAttributeContract {
 
   public record PublicObjects(boolean exist) {}
 
+  /// The former tags are those that a rejoin has kept for the source.
   public record CheckCopyTags(
-      String bucket, Map<String, String> tags, Map<String, String> sourceTags) {}
+      String bucket,
+      Map<String, String> tags,
+      Map<String, String> sourceTags,
+      List<Map<String, String>> formerTags) {}
 
   public record CopyTagsChecked(boolean lacksRestriction) {}
 

@@ -7,6 +7,7 @@ import io.kintsugi.contract.model.object.CopyOptions;
 import io.kintsugi.contract.model.object.CustomerKey;
 import io.kintsugi.contract.model.object.EncryptionMode;
 import io.kintsugi.contract.model.object.EncryptionRequest;
+import io.kintsugi.contract.model.object.FormerAccess;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.contract.model.object.WritePrecondition;
@@ -257,6 +258,7 @@ public final class ObjectContract {
       var merged =
           new HashMap<>(VersionAttributes.select(source.attributes(), inheritedAttributes));
       merged.putAll(attributes);
+      merged.putAll(FormerAccess.forCopyOf(source.attributes()));
       return (info == null ? source : info)
           .withHeaders(options.targetHeaders(source, info))
           .withAttributes(merged);

@@ -8,7 +8,7 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.FindUpload;
 import io.kintsugi.contract.model.checksum.ObjectChecksum;
 import io.kintsugi.contract.model.object.CopyOptions;
-import io.kintsugi.contract.model.object.ImportAttributes;
+import io.kintsugi.contract.model.object.FormerAccess;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.StoredHeaders;
 import io.kintsugi.contract.model.object.VersionAttributes;
@@ -37,7 +37,6 @@ import io.kintsugi.gateway.s3.protocol.TagSet;
 import io.kintsugi.gateway.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -133,13 +132,7 @@ public final class CopyHandlers {
             || !access.object().allowsOnObject(S3Action.GET_OBJECT_TAGGING, Map.of()))) {
       return copyWithAuthorizedTags(context, copy, info, MAX_ATTEMPTS);
     }
-    var inherited = new ArrayList<String>();
-    if (inherits) {
-      inherited.add(VersionAttributes.TAG_PREFIX);
-    }
-    if (inherits && isSelfCopy(copy)) {
-      inherited.add(ImportAttributes.FORMER);
-    }
+    List<String> inherited = inherits ? List.of(VersionAttributes.TAG_PREFIX) : List.of();
     var attributes = NewVersionAttributes.of(context);
     boolean removesTags =
         !inherits
@@ -261,7 +254,8 @@ public final class CopyHandlers {
   /// leave them out.
   private Future<?> requireRestrictingTags(S3Operation.UploadPartCopy copy, ObjectInfo source) {
     var sourceTags = VersionAttributes.tags(source.attributes());
-    if (sourceTags.isEmpty()) {
+    var formerTags = FormerAccess.tagsOf(source.attributes());
+    if (sourceTags.isEmpty() && formerTags.isEmpty()) {
       return Future.succeededFuture();
     }
     return env.bus()
@@ -273,13 +267,16 @@ public final class CopyHandlers {
             env.bus()
                 .request(
                     CatalogAttributeContract.CHECK_COPY_TAGS,
-                    new CheckCopyTags(copy.bucket(), tags, sourceTags)))
+                    new CheckCopyTags(copy.bucket(), tags, sourceTags, formerTags)))
         .compose(comparison ->
             comparison.lacksRestriction()
                 ? Future.failedFuture(
                     S3GatewayException.accessDenied(
-                        "The source has a tag by which a policy restricts it. Create the upload"
-                            + " with the source's tags, or copy it with CopyObject."))
+                        formerTags.isEmpty()
+                            ? "The source has a tag by which a policy restricts it. Create the upload"
+                                + " with the source's tags, or copy it with CopyObject."
+                            : "A policy restricts the source by its tags, or by those that it had before a rejoin"
+                                + " (see `kintsugi replication kept`). Copy it with CopyObject."))
                 : Future.succeededFuture());
   }
 

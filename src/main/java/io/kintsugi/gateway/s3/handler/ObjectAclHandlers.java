@@ -37,7 +37,8 @@ public final class ObjectAclHandlers {
           var rules = exchange.access().rules();
           var attributes = object.info().attributes();
           exchange.addResponseHeader(PutHandlers.VERSION_ID_HEADER, object.publicId());
-          exchange.respond(200, AclCodec.toXml(rules.ownerOf(attributes), rules.aclOf(attributes)));
+          exchange.respond(
+              200, AclCodec.toXml(rules.ownerOf(attributes), rules.appliedAclOf(attributes)));
           return null;
         });
   }

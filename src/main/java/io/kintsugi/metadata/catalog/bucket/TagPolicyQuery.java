@@ -34,7 +34,7 @@ public final class TagPolicyQuery {
         .compose(rows ->
             env.compute(() ->
                 compile(request.bucket(), rows.stream().toList())
-                    .lacksRestriction(request.tags(), request.sourceTags())))
+                    .lacksRestriction(request.tags(), request.sourceTags(), request.formerTags())))
         .map(CopyTagsChecked::new);
   }
 }

@@ -7,6 +7,7 @@ import io.kintsugi.common.authorization.AccessControlList;
 import io.kintsugi.common.authorization.AccessControlList.AclPermission;
 import io.kintsugi.common.authorization.AccessControlList.Entry;
 import io.kintsugi.common.authorization.TagRestrictions;
+import io.kintsugi.contract.model.object.FormerAccess;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.core.Pure;
@@ -46,7 +47,9 @@ record RestoredAccess(Map<String, String> attributes, boolean aclReduced, boolea
     boolean hasOtherTags() {
       return Stream.of(sameData, newest)
           .filter(Objects::nonNull)
-          .anyMatch(later -> !VersionAttributes.tags(later).equals(VersionAttributes.tags(own)));
+          .anyMatch(later ->
+              !VersionAttributes.tags(later).equals(VersionAttributes.tags(own))
+                  || !FormerAccess.tagsOf(later).isEmpty());
     }
   }
 
@@ -58,13 +61,14 @@ record RestoredAccess(Map<String, String> attributes, boolean aclReduced, boolea
     }
     if (history.newest() != null) {
       tags = restrictions.afterOverwrite(tags, VersionAttributes.tags(history.newest()));
+      for (var former : FormerAccess.tagsOf(history.newest())) {
+        tags = restrictions.afterOverwrite(tags, former);
+      }
     }
     var attributes = new HashMap<>(VersionAttributes.ofTags(tags));
-    attributes.putAll(VersionAttributes.select(own, List.of(OWNER, ImportAttributes.FORMER)));
-    if (history.sameData() != null) {
-      attributes.putAll(
-          VersionAttributes.select(history.sameData(), List.of(ImportAttributes.FORMER)));
-    }
+    attributes.putAll(VersionAttributes.select(own, List.of(OWNER)));
+    attributes.putAll(
+        FormerAccess.ofBoth(own, Objects.requireNonNullElse(history.sameData(), own)));
     var kept =
         aclOf(own).withoutPublicEntries().entries().stream()
             .flatMap(entry ->
@@ -100,7 +104,12 @@ record RestoredAccess(Map<String, String> attributes, boolean aclReduced, boolea
   }
 
   private static boolean isGranted(Entry wanted, KeyHistory history) {
-    return Stream.of(history.sameData(), history.withAcl())
+    var keptByRejoin =
+        Stream.of(history.newest(), history.withAcl())
+            .filter(Objects::nonNull)
+            .flatMap(later -> FormerAccess.statesOf(later).stream())
+            .filter(former -> former.containsKey(ACL));
+    return Stream.concat(Stream.of(history.sameData(), history.withAcl()), keptByRejoin)
         .filter(Objects::nonNull)
         .allMatch(later ->
             aclOf(later).entries().stream()
