@@ -95,7 +95,7 @@ paths:
       operationId: controlImport
       summary: Pause, resume, cancel, catch up, verify or finish an import
       tags: [imports]
-      x-risks: [hidden-objects]
+      x-risks: [hidden-objects, wider-access]
       x-permission: admin
       requestBody:
         required: true

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.metadata.access.MinioIamFixture;
 import io.vertx.core.Vertx;
 import io.vertx.core.net.NetServer;
 import java.net.URI;
@@ -206,7 +207,7 @@ class MinioCutOverIT {
 
       succeed(node, "import hidden import-3 --drive " + minio.drive());
       old.put("reports", "report/2", new byte[2]);
-      succeed(node, "import finish import-3");
+      finishDespiteKeyOfAnotherServer(node, "import-3");
       var copies = here.client().listObjectVersions(r -> r.bucket("reports").prefix("report/"));
       assertThat(copies.versions())
           .extracting(version -> version.key() + " " + version.size())
@@ -215,6 +216,21 @@ class MinioCutOverIT {
       assertThat(here.get("reports", "report/1")).asString(UTF_8).isEqualTo("final");
     }
     minio.run("mc rb --force s/reports");
+  }
+
+  private void finishDespiteKeyOfAnotherServer(RunningNode node, String id) throws Exception {
+    var files = MinioIamFixture.files();
+    files.replaceAll((_, _) -> "{}");
+    files.put(
+        "iam-assets/users.json",
+        "{\"foreign\":{\"secretKey\":\"foreign-secret\",\"status\":\"enabled\"}}");
+    succeed(node, "import iam " + Files.write(work.resolve("iam.zip"), MinioIamFixture.zip(files)));
+
+    var refused = RunningMinio.cli(node, "import finish " + id);
+    assertThat(refused.code()).isOne();
+    assertThat(refused.out()).contains("keys disable foreign");
+    succeed(node, "import finish " + id + " --accept-risk wider-access");
+    succeed(node, "keys disable foreign");
   }
 
   private void assertMoved(RunningNode node) throws Exception {

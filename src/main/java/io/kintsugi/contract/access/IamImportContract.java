@@ -34,9 +34,13 @@ public final class IamImportContract {
   }
 
   /// Describes each change in a sentence.
-  public record FollowedIam(List<String> changes) {
+  ///
+  /// @param unmatchedKeys those from an archive of an unknown server that work here, but not with
+  ///   the same secret at the source
+  public record FollowedIam(List<String> changes, List<String> unmatchedKeys) {
     public FollowedIam {
       changes = List.copyOf(changes);
+      unmatchedKeys = List.copyOf(unmatchedKeys);
     }
   }
 

@@ -55,8 +55,13 @@ final class IamFollowPlan {
   ///
   /// @param accessKey its name at the source
   /// @param declared whether the configuration declares the user too
+  /// @param origin of the archive that has created a key which follows no source yet
   record Link(
-      String accessKey, @Nullable String source, @Nullable SourceState state, boolean declared) {}
+      String accessKey,
+      @Nullable String source,
+      @Nullable SourceState state,
+      boolean declared,
+      @Nullable IamFingerprint origin) {}
 
   /// A change for the audit log.
   ///
@@ -64,12 +69,14 @@ final class IamFollowPlan {
   record Change(String action, String subject, String reason) {}
 
   private final MinioIamArchive archive;
+  private final IamFingerprint fingerprint;
   private final IdentitySnapshot existing;
   private final CredentialIssuer issuer;
   private final CredentialLineage lineage;
   private final FollowIam request;
   private final Map<String, List<String>> memberships;
   private final Map<String, Optional<String>> translations = new HashMap<>();
+  private final Set<String> unmatchedKeys = new TreeSet<>();
   private final Set<String> followedUsers = new HashSet<>();
   private final List<Function<IdentityTransaction, Future<?>>> steps = new ArrayList<>();
   private final List<Change> changes = new ArrayList<>();
@@ -86,6 +93,7 @@ final class IamFollowPlan {
       CredentialLineage lineage,
       FollowIam request) {
     this.archive = archive;
+    fingerprint = IamFingerprint.of(archive);
     this.existing = existing;
     this.issuer = issuer;
     this.lineage = lineage;
@@ -93,6 +101,9 @@ final class IamFollowPlan {
     memberships = archive.groupsByMember();
     var followedKeys = new TreeMap<>(keys);
     followedKeys.values().removeIf(link -> !follows(link));
+    keys.values().stream()
+        .filter(link -> !followedKeys.containsKey(link.accessKey()) && isOfUnknownServer(link))
+        .forEach(link -> unmatchedKeys.add(link.accessKey()));
     new TreeMap<>(users)
         .forEach((name, link) -> {
           var key = existing.credentials().get(link.accessKey());
@@ -115,6 +126,11 @@ final class IamFollowPlan {
     return changes;
   }
 
+  /// Returns the working keys that this source may have revoked, or may never have had.
+  List<String> unmatchedKeys(Instant now) {
+    return unmatchedKeys.stream().filter(id -> IamImportPlan.works(existing, id, now)).toList();
+  }
+
   boolean isEmpty() {
     return steps.isEmpty();
   }
@@ -124,11 +140,14 @@ final class IamFollowPlan {
   }
 
   /// A key from `import iam`, or from another address of the server, follows once the source has
-  /// shown that it has its secret.
+  /// shown that it has its secret, or that it has written its archive.
   private boolean follows(Link link) {
     var stored = existing.credentials().get(link.accessKey());
     if (stored == null || "".equals(link.source())) {
       return false;
+    }
+    if (link.origin() != null && link.origin().overlaps(fingerprint)) {
+      return true;
     }
     var key = stored.credential();
     var entry = findEntry(key.id());
@@ -141,6 +160,18 @@ final class IamFollowPlan {
     return (link.source() == null || request.firstPass())
         && sameSecret
         && key.description().equals(IamImportPlan.descriptionOf(requireNonNull(entry)));
+  }
+
+  /// Up to 1.0.0-rc.3, only the description tells that a key has come from an archive.
+  private boolean isOfUnknownServer(Link link) {
+    var stored = existing.credentials().get(link.accessKey());
+    if (stored == null || link.source() != null) {
+      return false;
+    }
+    var key = stored.credential();
+    return link.origin() != null
+        || (key.description().equals(IamImportPlan.DEFAULT_DESCRIPTION)
+            && (key.createdBy() == null || !key.createdBy().startsWith("import:")));
   }
 
   private @Nullable JsonNode findEntry(String accessKey) {
@@ -328,6 +359,12 @@ final class IamFollowPlan {
     }
 
     var secret = entry.path("secretKey").asText("");
+    if (link.origin() != null && !issuer.hasSecret(stored, secret)) {
+      // A source that has never shown the secret must not get the key by choosing another.
+      disableKey(key, "Its secret here is no longer the one in MinIO");
+      record("credential", "id", id, null);
+      return;
+    }
     var last = link.state();
     var digest = last == null ? "" : last.digest();
     var narrowed = key;

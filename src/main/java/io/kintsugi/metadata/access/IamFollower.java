@@ -81,7 +81,8 @@ final class IamFollower {
             new FollowedIam(
                 plan.changes().stream()
                     .map(change -> change.subject() + ": " + change.reason())
-                    .toList()));
+                    .toList(),
+                plan.unmatchedKeys(env.clock().instant())));
   }
 
   private Future<IamFollowPlan> apply(MinioIamArchive archive, FollowIam request) {
@@ -126,13 +127,16 @@ final class IamFollower {
     for (var row : rows) {
       if (row.getBoolean("is_user") == ofUsers) {
         var state = row.getString("import_state");
+        var source = row.getString("import_source");
+        var origin = IamFingerprint.decode(source);
         links.put(
             row.getString("name"),
             new IamFollowPlan.Link(
                 row.getString("access_key"),
-                row.getString("import_source"),
+                origin == null ? source : null,
                 state == null ? null : JsonCodec.decode(state, IamFollowPlan.SourceState.class),
-                row.getBoolean("declared")));
+                row.getBoolean("declared"),
+                origin));
       }
     }
     return links;

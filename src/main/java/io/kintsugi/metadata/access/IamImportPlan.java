@@ -56,6 +56,7 @@ final class IamImportPlan {
   private static final String DIFFERENT = "A different one of this name exists.";
   private static final String REMOVED = "One of this name was removed here.";
   private static final int MAX_DESCRIPTION_LENGTH = 200;
+  static final String DEFAULT_DESCRIPTION = "Imported from MinIO";
   private static final String CONFIRM = " If you trust it, add it with `kintsugi import iam`.";
 
   /// Ends the planning of one item.
@@ -86,6 +87,7 @@ final class IamImportPlan {
   private final Map<String, Set<String>> policiesByUser = new HashMap<>();
   private final Map<String, List<String>> memberships;
   private final MinioIamArchive archive;
+  private final IamFingerprint fingerprint;
   private final IdentitySnapshot existing;
   private final CredentialIssuer issuer;
   private final @Nullable String rootUser;
@@ -105,6 +107,7 @@ final class IamImportPlan {
       ImportIam request,
       Instant now) {
     this.archive = archive;
+    fingerprint = IamFingerprint.of(archive);
     this.existing = existing;
     this.issuer = issuer;
     rootUser = request.rootUser();
@@ -170,6 +173,10 @@ final class IamImportPlan {
   }
 
   private boolean worksHere(String accessKey) {
+    return works(existing, accessKey, now);
+  }
+
+  static boolean works(IdentitySnapshot existing, String accessKey, Instant now) {
     var stored = existing.credentials().get(accessKey);
     if (stored == null || stored.credential().kind() != CredentialKind.S3_KEY) {
       return false;
@@ -202,6 +209,13 @@ final class IamImportPlan {
       }
     });
     newKeys.values().forEach(key -> steps.add(() -> CredentialRepository.insert(tx, key)));
+    if (limits == null) {
+      steps.add(() ->
+          tx.query(
+              "UPDATE credential SET import_source = $2 WHERE id = ANY ($1)",
+              IdentityTransaction.toArray(newAccessKeys()),
+              fingerprint.encode()));
+    }
     return SequentialFutures.forEach(steps, Supplier::get);
   }
 
@@ -512,7 +526,7 @@ final class IamImportPlan {
             .filter(part -> !part.isEmpty())
             .collect(Collectors.joining(": "));
     return text.isEmpty()
-        ? "Imported from MinIO"
+        ? DEFAULT_DESCRIPTION
         : printable(text.substring(0, Math.min(text.length(), MAX_DESCRIPTION_LENGTH)));
   }
 

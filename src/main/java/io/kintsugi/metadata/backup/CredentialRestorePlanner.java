@@ -83,7 +83,10 @@ record CredentialRestorePlanner(
     var present = current.find(Table.PASSWORD, user);
     var finding = new Finding("password", user, State.of(row, present), "");
     if (present != null) {
-      if (!present.getString("id").equals(row.getString("id"))) {
+      // Disabling the user gives the same password a new id.
+      if (!present.getString("id").equals(row.getString("id"))
+          && !(present.getString("hash").equals(row.getString("hash"))
+              && Objects.equals(present.getValue("access_key"), row.getValue("access_key")))) {
         plan.keep(finding, REPLACED);
       }
       return;

@@ -51,6 +51,7 @@ import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.IamImportContract;
 import io.kintsugi.contract.access.IamImportContract.FollowIam;
+import io.kintsugi.contract.access.IamImportContract.FollowedIam;
 import io.kintsugi.contract.access.IamImportContract.IamImportReport;
 import io.kintsugi.contract.access.IamImportContract.IamItem;
 import io.kintsugi.contract.access.IamImportContract.IamItemOutcome;
@@ -1002,11 +1003,41 @@ class AccessVerticleIT {
   }
 
   @Test
-  void keyFromAnArchiveFollowsOnlyASourceThatHasItsSecret() {
+  void keysFromAnArchiveEndIfItsServerHasRevokedThemBeforeAnyPass() {
+    var files = MinioIamFixture.files();
+    importIam(files, "minioadmin", false);
+    createUser("local");
+    var local = issue(S3_KEY, "local", null).credential().id();
+    var ofAlice = issue(S3_KEY, "alice", null).credential().id();
+    assertWorks("alice", "alice-all", "root-app", "ops");
+
+    edit(files, "users", users -> users.remove("alice"));
+    edit(files, "users", users -> users.getJsonObject("ops").put("secretKey", "rotated-secret"));
+    edit(files, "user_mappings", all -> all.remove("alice"));
+    edit(files, "svcaccts", JsonObject::clear);
+    follow(files);
+
+    assertRefused("alice", "alice-all", ofAlice, "root-app", "ops");
+    assertWorks("erin", "Carol_CI", local);
+    putUser("ops", "chosen-here");
+    setKeyDisabled("ops", false);
+    assertThat(follow(files)).isEmpty();
+    assertThat(findKey("ops").secretKey()).isEqualTo("chosen-here");
+  }
+
+  @Test
+  void keyFromAnArchiveOfAnotherServerFollowsOnlyASourceThatHasItsSecret() throws SQLException {
     var files = MinioIamFixture.files();
     importIam(files, null, false);
+    files.replaceAll((_, text) -> text.replace("2026-12-27T", "2026-12-28T"));
     edit(files, "users", users -> users.getJsonObject("ops").put("secretKey", "guessed-secret"));
-    follow(files);
+    edit(files, "users", users -> users.remove("erin"));
+    assertThat(requestFollow(files).unmatchedKeys()).containsExactly("erin", "ops");
+    assertWorks("erin", "ops");
+    setKeyDisabled("erin", true);
+    // As the previous release has left it.
+    query(database, "UPDATE access.credential SET import_source = NULL WHERE id = 'ops'");
+    assertThat(requestFollow(files).unmatchedKeys()).containsExactly("ops");
     edit(files, "users", users -> users.clear());
     follow(files);
     assertRefused("alice", "alice-photos");
@@ -1038,10 +1069,13 @@ class AccessVerticleIT {
   }
 
   private List<String> follow(Map<String, String> files) {
+    return requestFollow(files).changes();
+  }
+
+  private FollowedIam requestFollow(Map<String, String> files) {
     var archive = Base64.getEncoder().encodeToString(MinioIamFixture.zip(files));
-    return client
-        .request(IamImportContract.FOLLOW_IAM, new FollowIam(archive, "import:source", false))
-        .changes();
+    return client.request(
+        IamImportContract.FOLLOW_IAM, new FollowIam(archive, "import:source", false));
   }
 
   @Test

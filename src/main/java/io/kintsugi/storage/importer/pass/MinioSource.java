@@ -23,6 +23,7 @@ import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
 import io.kintsugi.contract.importer.CatalogImportContract;
 import io.kintsugi.contract.importer.CatalogImportContract.ListBucketClaims;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
@@ -206,9 +207,28 @@ final class MinioSource {
           var archive = Base64.getEncoder().encodeToString(zip.getBytes());
           var request = new FollowIam(archive, sourceId(), pass.row().pass() == 1);
           return pass.request(IamImportContract.FOLLOW_IAM, request)
-              .onSuccess(followed -> followed.changes().forEach(this::note))
+              .onSuccess(followed -> {
+                followed.changes().forEach(this::note);
+                followed.unmatchedKeys().forEach(this::reportUnmatched);
+              })
               .mapEmpty();
         });
+  }
+
+  /// Only the operator knows whether the key belongs to another server, so a finish needs consent.
+  private void reportUnmatched(String accessKey) {
+    boolean fails =
+        pass.kind().compares()
+            && pass.isFinishing()
+            && !pass.row().lastSearch().accepted().contains(Risk.WIDER_ACCESS);
+    pass.tally()
+        .report(
+            fails ? ImportIssueCode.DIFFERENT : ImportIssueCode.RIGHTS,
+            "",
+            null,
+            null,
+            "key %1$s: It was imported and works here, but the source lacks it or has another secret. If it was revoked there, run `kintsugi keys disable %1$s`. If it belongs to another server, finish with --accept-risk wider-access."
+                .formatted(accessKey));
   }
 
   private String sourceId() {

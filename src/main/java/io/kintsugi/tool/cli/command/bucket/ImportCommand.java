@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.output.ProgressBar;
@@ -275,7 +276,12 @@ public final class ImportCommand extends Subcommand {
   }
 
   JsonNode control(String id, String action) {
-    return api().post(path(id) + "/actions", AdminApiClient.object().put("action", action));
+    // The verification finds this risk, and lists its keys, only after the request has returned.
+    var query =
+        root().acceptedRisks().contains(Risk.WIDER_ACCESS)
+            ? "?accept_risk=" + Risk.WIDER_ACCESS.label()
+            : "";
+    return api().post(path(id) + "/actions" + query, AdminApiClient.object().put("action", action));
   }
 
   /// Returns 1 unless the passes have ended without an error.
