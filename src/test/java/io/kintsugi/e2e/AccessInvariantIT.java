@@ -29,6 +29,9 @@ class AccessInvariantIT {
   private static final String OPERATIONS = System.getProperty("kintsugi.access.operations", "");
   private static final int SHOWN_VIOLATIONS = 8;
 
+  /// More would overload a small machine, and time out the tests that run beside this one.
+  private static final int PARALLEL_OPERATIONS = 2;
+
   private final List<String> failures = new CopyOnWriteArrayList<>();
 
   static LongStream seeds() {
@@ -38,12 +41,9 @@ class AccessInvariantIT {
   @ParameterizedTest(name = "seed {0}")
   @MethodSource("seeds")
   void nobodyGainsAccessWithoutAGrant(long seed, @TempDir Path directory) throws Exception {
-    // Two virtual threads hang if both initialize the database template.
-    try (var threads = Executors.newCachedThreadPool()) {
-      var onNode = threads.submit(() -> runAll(seed, directory.resolve("node"), false));
-      var onSites = threads.submit(() -> runAll(seed, directory.resolve("sites"), true));
-      assertThat(onNode.get() + onSites.get()).isEqualTo(selectedOperations().size());
-    }
+    int onNode = runAll(seed, directory.resolve("node"), false);
+    int onSites = runAll(seed, directory.resolve("sites"), true);
+    assertThat(onNode + onSites).isEqualTo(selectedOperations().size());
     assertThat(failures).withFailMessage(() -> String.join("\n", failures)).isEmpty();
   }
 
@@ -55,7 +55,7 @@ class AccessInvariantIT {
       return 0;
     }
     try (var sites = AccessSites.start(directory, withReplica)) {
-      try (var threads = Executors.newCachedThreadPool()) {
+      try (var threads = Executors.newFixedThreadPool(PARALLEL_OPERATIONS)) {
         operations.stream()
             .filter(operation -> operation.needs.shared)
             .forEach(operation -> threads.execute(() -> run(sites, seed, operation)));
