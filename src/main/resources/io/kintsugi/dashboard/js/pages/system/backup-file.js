@@ -81,12 +81,13 @@ function merge(reports) {
   };
 }
 
-const restorePath = ({ disableExpiry, keepRestrictions }) => url`/admin/restore?disable_expiry=${disableExpiry}&keep_restrictions=${keepRestrictions}`;
+const postPart = (part, { disableExpiry, keepRestrictions }, query) =>
+  post(['POST', url`/admin/restore?disable_expiry=${disableExpiry}&keep_restrictions=${keepRestrictions}&` + query], part);
 
 /** Returns what a restore would do. */
 export async function checkBackup(file, options) {
   const reports = [];
-  for await (const part of readParts(file)) reports.push(await post(['POST', `${restorePath(options)}&dry_run=true`], part));
+  for await (const part of readParts(file)) reports.push(await postPart(part, options, 'dry_run=true'));
   requireComplete(file, reports);
   return merge(reports);
 }
@@ -98,7 +99,7 @@ export async function restoreBackup(file, options, plan) {
   const reports = [];
   try {
     for await (const part of readParts(file)) {
-      reports.push(await post(['POST', `${restorePath(options)}&review=${plan.reviews[reports.length]}${accepted}`], part));
+      reports.push(await postPart(part, options, `review=${plan.reviews[reports.length]}${accepted}`));
     }
   } catch (cause) {
     if (!reports.length) throw cause;
