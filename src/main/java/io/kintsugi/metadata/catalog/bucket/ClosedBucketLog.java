@@ -36,7 +36,7 @@ public final class ClosedBucketLog {
     if (restored) {
       LOG.warn(
           "Restored bucket is closed to all but administrators; check its policy and run"
-              + " 'kintsugi buckets open' bucket={}",
+              + " 'kintsugi buckets open BUCKET' bucket={}",
           bucket);
     } else {
       LOG.warn(
