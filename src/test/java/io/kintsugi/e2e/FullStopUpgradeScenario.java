@@ -92,7 +92,7 @@ class FullStopUpgradeScenario {
           "/admin/policy/retention/buckets/plain");
 
   /// Fields of those responses that are measurements, count changes or name a shared origin's
-  /// owner.
+  /// owner. The import retains each version that it overwrites.
   private static final Set<String> VOLATILE_FIELDS =
       Set.of(
           "version",
@@ -106,6 +106,8 @@ class FullStopUpgradeScenario {
           "latency_p99_ms",
           "avg_latency_ms",
           "traffic",
+          "retained_bytes",
+          "retained_objects",
           "used");
 
   @TempDir Path root;
