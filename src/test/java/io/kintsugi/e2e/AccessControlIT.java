@@ -355,7 +355,7 @@ class AccessControlIT {
     assertThat(auditEntries("declareUser")).isNotEmpty();
     await()
         .untilAsserted(
-            () -> assertThat(cli("keys", "list")).containsPattern("audited=owner +active +20"));
+            () -> assertThat(cli("keys", "list")).containsPattern("audited=owner +- +active +20"));
   }
 
   private List<JsonObject> auditEntries(String search) {
