@@ -126,7 +126,8 @@ class SiteReplicationIT {
   }
 
   private void restoreOneBucket() throws Exception {
-    examples.put("2027-01-02T09:59:00Z", SoftDeleteAdmin.now().toString());
+    // The policy changes after that time, for which the guide says to accept this risk.
+    examples.put("2027-01-02T09:59:00Z", SoftDeleteAdmin.now() + " --accept-risk wider-access");
     a.s3().deleteObject(r -> r.bucket("books").key("novel"));
     var denial =
         """
