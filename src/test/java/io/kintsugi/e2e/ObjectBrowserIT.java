@@ -229,9 +229,12 @@ class ObjectBrowserIT extends DashboardFixture {
     admin("PATCH", "/api/v1/users/ann", json("{'disabled':true}"));
     awaitEnded(ofAnnsToken);
     admin("PATCH", "/api/v1/users/ann", json("{'disabled':false}"));
-    await().until(() -> rest.get(ofAnnsToken).status(), status -> status == 200);
+    var afterEnabling =
+        checked(annsToken, "POST", PLAIN + "/share?key=lent", ONE_DAY).getString("path");
+    await().until(() -> rest.get(afterEnabling).status(), status -> status == 200);
+    assertThat(rest.get(ofAnnsToken).status()).isEqualTo(403);
     admin("PATCH", "/api/v1/users/ann", json("{'remove_policies':['ann']}"));
-    awaitEnded(ofAnnsToken);
+    awaitEnded(afterEnabling);
   }
 
   @Test
