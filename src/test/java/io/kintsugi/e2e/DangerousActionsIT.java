@@ -158,6 +158,11 @@ class DangerousActionsIT {
 
     assertRefused("backup restore " + backup, "writes-stop", "requires 7 healthy origins");
     assertThat(node.rest().get("/api/v1/pool").path("min_healthy_backends").asInt()).isOne();
+
+    succeed("origins set disk-2 enabled=true");
+    await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> succeed("backup restore " + backup));
+    // No pause: the next change is judged with the restored minimum and override.
+    assertRefused("origins set disk-3 enabled=false", "writes-stop", "would have 6");
   }
 
   @Test

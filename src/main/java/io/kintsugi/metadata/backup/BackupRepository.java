@@ -12,6 +12,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Reads and writes the tables of all [BackupScope]s in a single transaction. All methods block.
@@ -64,7 +65,8 @@ final class BackupRepository {
   }
 
   /// Closing the connection without a commit discards a dry run or a failed restore.
-  RestoreReport write(BackupArchive archive, RestorePlan plan, KeyRing keys, Instant now) {
+  RestoreReport write(
+      BackupArchive archive, RestorePlan plan, Set<String> runningIds, KeyRing keys, Instant now) {
     try (var connection = database.connect()) {
       begin(connection, Connection.TRANSACTION_READ_COMMITTED);
       var cluster = cluster(connection);
@@ -104,6 +106,9 @@ final class BackupRepository {
           written.addAll(identities.restoreQuotas(tables, dump));
         }
         written.addAll(tables.restore(dump, plan));
+        tables
+            .compare(dump, HealthOverrideRestore.TABLE)
+            .ifPresent(table -> HealthOverrideRestore.plan(table, runningIds, now, plan));
       }
       plan.conclude();
       if (!plan.request().dryRun()) {

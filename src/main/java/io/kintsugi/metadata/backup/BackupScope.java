@@ -69,8 +69,7 @@ record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule>
                   "origin_definition", new ListOnly(),
                   "tree", new ListOnly(),
                   "notification_target", new ListOnly(),
-                  "health_override",
-                      new AddMissing(ORIGIN_NOT_REMOVED + " AND expires_at > now()"))));
+                  "health_override", new Delegated())));
 
   private static final Map<String, Listing> LISTINGS =
       Map.of(
@@ -98,6 +97,9 @@ record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule>
 
   /// The table is backed up and compared, but its feature must check and carry out any change.
   record ListOnly() implements TableRule {}
+
+  /// The table is backed up, and a restore asks its feature to make each change.
+  record Delegated() implements TableRule {}
 
   /// The table is not backed up.
   record Omit() implements TableRule {}

@@ -20,6 +20,7 @@ import io.kintsugi.contract.metadata.BackupContract.RestoreBackup;
 import io.kintsugi.contract.metadata.BackupContract.RestoreReport;
 import io.kintsugi.contract.metadata.BackupContract.TableRows;
 import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.ListViews;
 import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -33,9 +34,11 @@ import java.nio.file.Path;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -184,7 +187,20 @@ public final class BackupVerticle extends FeatureVerticle<BackupVerticle.Setting
         accepted = accepted.with(risk);
       }
     }
-    return onWorker(() -> repository().write(archive, plan, keys(), now));
+    var runningIds = findRunningOrigins(env, archive);
+    return onWorker(() -> repository().write(archive, plan, runningIds, keys(), now));
+  }
+
+  private static Set<String> findRunningOrigins(RuntimeEnvironment env, BackupArchive archive) {
+    var overrides =
+        archive.find(BackupScope.CATALOG).flatMap(dump -> dump.find(HealthOverrideRestore.TABLE));
+    if (overrides.isEmpty() || overrides.get().rows() == 0) {
+      return Set.of();
+    }
+    return env.bus().call(OriginRegistryContract.LIST_VIEWS, new ListViews()).origins().stream()
+        .filter(view -> view.definition().enabled())
+        .map(view -> view.definition().id())
+        .collect(Collectors.toSet());
   }
 
   private RestoreReport restoreTables(

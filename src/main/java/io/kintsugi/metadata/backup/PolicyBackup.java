@@ -9,9 +9,12 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
 import io.kintsugi.contract.metadata.BackupContract.BackupPage;
 import io.kintsugi.contract.metadata.BackupDifference.State;
+import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.ChangePool;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionPolicy;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.metadata.backup.BackupArchive.SchemaDump;
 import io.kintsugi.metadata.backup.BackupArchive.TableDump;
@@ -24,6 +27,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// Backs up the scan, heal, pool and retention policies and the bucket policies.
@@ -278,11 +282,11 @@ final class PolicyBackup {
 
   private static boolean add(Change change, RestorePlan plan) {
     var next = change.next();
+    Consumer<MessageBus> restore = bus -> restore(bus, next, plan.request().accepted());
     if (change.exact()) {
-      return plan.restoreLater(change.finding(), widensAccess(next), bus -> restore(bus, next));
+      return plan.restoreLater(change.finding(), widensAccess(next), restore);
     }
-    plan.restorePartlyLater(
-        change.finding(), "except where " + DELETES_MORE, bus -> restore(bus, next));
+    plan.restorePartlyLater(change.finding(), "except where " + DELETES_MORE, restore);
     return true;
   }
 
@@ -358,7 +362,7 @@ final class PolicyBackup {
     }
   }
 
-  private static void restore(MessageBus bus, ChangedPolicy policy) {
+  private static void restore(MessageBus bus, ChangedPolicy policy, AcceptedRisks accepted) {
     if (policy.kind().equals(BUCKET_POLICY)) {
       bus.call(
           CatalogAttributeContract.SET_BUCKET_DOCUMENT,
@@ -370,9 +374,20 @@ final class PolicyBackup {
       return;
     }
     var json = new JsonObject(Objects.requireNonNull(policy.content()));
-    if (!policy.kind().equals("pool")) {
-      json.put("version", policy.currentVersion() + 1);
+    if (policy.kind().equals("pool")) {
+      var pool = StoredPolicyCodec.decodePoolConfig(json.encode());
+      bus.call(
+          OriginRegistryContract.CHANGE_POOL,
+          new ChangePool(
+              pool.strategy(),
+              pool.replicationFactor(),
+              pool.healthCheckIntervalMillis(),
+              pool.autoFailover(),
+              pool.minHealthyBackends(),
+              accepted));
+      return;
     }
+    json.put("version", policy.currentVersion() + 1);
     if (!policy.kind().equals(RETENTION)) {
       bus.call(
           CatalogPolicyContract.SAVE_POLICY_ROW,

@@ -34,8 +34,17 @@ final class RestorePlan {
     }
   }
 
+  /// Orders the steps, so that the store works after each of them if it does after the last.
+  enum Phase {
+    /// Brings back something that other settings may need, such as an origin.
+    PROVIDE,
+    CONFIGURE,
+    /// Takes something out of service that the replaced settings may have needed.
+    RESTRICT
+  }
+
   /// A change that another feature makes, after the tables have been committed.
-  private record Step(BackupDifference difference, Consumer<MessageBus> call) {}
+  private record Step(Phase phase, BackupDifference difference, Consumer<MessageBus> call) {}
 
   private final RestoreBackup request;
   private final List<BackupDifference> differences = new ArrayList<>();
@@ -68,9 +77,13 @@ final class RestorePlan {
 
   /// Like [#restore], for a change that `call` makes after the transaction.
   boolean restoreLater(Finding finding, boolean widens, Consumer<MessageBus> call) {
+    return restoreLater(Phase.CONFIGURE, finding, widens, call);
+  }
+
+  boolean restoreLater(Phase phase, Finding finding, boolean widens, Consumer<MessageBus> call) {
     boolean restores = restore(finding, widens);
     if (restores) {
-      steps.add(new Step(differences.getLast(), call));
+      steps.add(new Step(phase, differences.getLast(), call));
     }
     return restores;
   }
@@ -78,7 +91,7 @@ final class RestorePlan {
   /// Plans a change whose result deviates from the backup.
   void restorePartlyLater(Finding finding, String reason, Consumer<MessageBus> call) {
     differences.add(finding.decided(Action.RESTORE, false, reason));
-    steps.add(new Step(differences.getLast(), call));
+    steps.add(new Step(Phase.CONFIGURE, differences.getLast(), call));
   }
 
   void warn(String warning) {
@@ -133,7 +146,9 @@ final class RestorePlan {
   /// interruption does not leave them without the restrictions of the backup.
   void runSteps(MessageBus bus) {
     var ordered = new ArrayList<>(steps);
-    ordered.sort(Comparator.comparing(step -> step.difference().widensAccess()));
+    ordered.sort(
+        Comparator.comparing((Step step) -> step.difference().widensAccess())
+            .thenComparing(Step::phase));
     long total = differences.stream().filter(each -> each.action() != Action.KEEP).count();
     long done = total - ordered.size();
     for (var step : ordered) {

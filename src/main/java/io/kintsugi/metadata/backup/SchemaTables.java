@@ -8,6 +8,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.metadata.backup.BackupArchive.SchemaDump;
 import io.kintsugi.metadata.backup.BackupArchive.TableDump;
 import io.kintsugi.metadata.backup.BackupScope.AddMissing;
+import io.kintsugi.metadata.backup.BackupScope.Delegated;
 import io.kintsugi.metadata.backup.BackupScope.ListOnly;
 import io.kintsugi.metadata.backup.BackupScope.MergeLog;
 import io.kintsugi.metadata.backup.BackupScope.Omit;
@@ -23,6 +24,7 @@ import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Optional;
 
 /// Dumps and restores the tables of one feature within the caller's transaction. All methods block.
 ///
@@ -102,7 +104,8 @@ final class SchemaTables {
       if (!known.contains(table.name())) {
         throw incompatible("table " + table.name());
       }
-      if (!(scope.ruleFor(table.name()) instanceof ListOnly)) {
+      if (!(scope.ruleFor(table.name()) instanceof ListOnly
+          || scope.ruleFor(table.name()) instanceof Delegated)) {
         update("LOCK TABLE " + qualify(table.name()) + " IN EXCLUSIVE MODE");
       }
     }
@@ -114,7 +117,7 @@ final class SchemaTables {
     var comparisons = new LinkedHashMap<String, TableComparison>();
     for (var table : dump.tables()) {
       var listing = scope.listingOf(table.name());
-      if (listing.isPresent()) {
+      if (listing.isPresent() && !(scope.ruleFor(table.name()) instanceof Delegated)) {
         comparisons.put(
             table.name(), new TableComparison(listing.get(), normalize(table), read(table.name())));
       }
@@ -132,13 +135,23 @@ final class SchemaTables {
         case AddMissing missing -> written.add(new TableRows(name, addMissing(table, missing)));
         case MergeLog log -> written.add(new TableRows(name, merge(table, log)));
         case Replace _, Overwrite _ -> written.add(new TableRows(name, table.rows()));
-        case Planned _, ListOnly _, Omit _ -> {}
+        case Planned _, ListOnly _, Delegated _, Omit _ -> {}
       }
     }
     for (var comparison : comparisons.entrySet()) {
       comparison.getValue().addTo(plan, read(comparison.getKey()));
     }
     return written;
+  }
+
+  /// Compares a table with the backup, unless that lacks it.
+  Optional<TableComparison> compare(SchemaDump dump, String name) throws SQLException {
+    var table = dump.find(name);
+    return table.isEmpty()
+        ? Optional.empty()
+        : Optional.of(
+            new TableComparison(
+                scope.listingOf(name).orElseThrow(), normalize(table.get()), read(name)));
   }
 
   /// Returns the rows of a table as a JSON array.

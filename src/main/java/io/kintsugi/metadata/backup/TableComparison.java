@@ -5,20 +5,37 @@ import io.kintsugi.metadata.backup.BackupScope.Listing;
 import io.kintsugi.metadata.backup.RestorePlan.Finding;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
-/// Lists the differences in a table that SQL restores. The action on each row is read off the
+/// Lists the differences in a table. If SQL restores it, the action on each row is read off the
 /// result, so the list cannot disagree with the statements.
 ///
 /// @param saved like `before`, a JSON array of rows
 record TableComparison(Listing listing, String saved, String before) {
+  /// A row that differs. It is null on the side that lacks it.
+  record Row(Finding finding, @Nullable JsonObject saved, @Nullable JsonObject present) {}
+
   void addTo(RestorePlan plan, String after) {
+    var afterRows = byKey(after);
+    for (var row : differences()) {
+      if (Objects.equals(afterRows.get(row.finding().name()), row.present())) {
+        plan.keep(row.finding(), row.saved() == null ? RestorePlan.NEWER : listing.reasonToKeep());
+      } else {
+        plan.restore(row.finding(), false);
+      }
+    }
+  }
+
+  List<Row> differences() {
     var savedRows = byKey(saved);
     var beforeRows = byKey(before);
-    var afterRows = byKey(after);
+    var differences = new ArrayList<Row>();
     var keys = new TreeSet<>(savedRows.keySet());
     keys.addAll(beforeRows.keySet());
     for (var key : keys) {
@@ -29,12 +46,9 @@ record TableComparison(Listing listing, String saved, String before) {
       }
       var detail = row == null || present == null ? "" : DifferenceText.ofFields(row, present);
       var finding = new Finding(listing.kind(), key, State.of(row, present), detail);
-      if (Objects.equals(afterRows.get(key), present)) {
-        plan.keep(finding, row == null ? RestorePlan.NEWER : listing.reasonToKeep());
-      } else {
-        plan.restore(finding, false);
-      }
+      differences.add(new Row(finding, row, present));
     }
+    return differences;
   }
 
   private Map<String, JsonObject> byKey(String json) {

@@ -1,7 +1,6 @@
 package io.kintsugi.storage.origin;
 
 import io.kintsugi.common.verticle.FeatureVerticle;
-import io.kintsugi.contract.metadata.BackupContract;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.StallVerdict;
@@ -71,7 +70,6 @@ abstract class AbstractOriginHost<O extends AbstractOrigin> extends FeatureVerti
   private void registerCommonHandlers(O origin, HealthOverride healthOverride) {
     var bus = origin.env().bus();
     var id = liveConfig.id();
-    bus.subscribe(BackupContract.BACKUP_RESTORED, _ -> healthOverride.reload());
     bus.handle(
         OriginRegistryContract.GET_IO_COUNTERS.at(id),
         _ -> Future.succeededFuture(ioStats.snapshot()));

@@ -33,6 +33,7 @@ import io.kintsugi.contract.catalog.CatalogWorkloadContract.Measurement;
 import io.kintsugi.contract.catalog.CatalogWorkloadContract.PoolWorkload;
 import io.kintsugi.contract.catalog.CatalogWorkloadContract.ShardVolume;
 import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.contract.catalog.LayoutContract;
 import io.kintsugi.contract.importer.ReplicationContract;
 import io.kintsugi.contract.importer.ReplicationContract.StoredSite;
 import io.kintsugi.contract.maintenance.GcContract;
@@ -620,6 +621,8 @@ public final class RestBusStubs {
     stub(CatalogContract.GET_BUCKET, _ -> bucket());
     stub(CatalogRetainedContract.PURGE_RETAINED, _ -> new CatalogRetainedContract.Purged(0, 0, 9));
     stub(CatalogContract.UPDATE_BUCKET, _ -> bucket());
+    stub(LayoutContract.CHANGE_LAYOUT, _ -> bucket());
+    stub(LayoutContract.CREATE_WITH_LAYOUT, _ -> bucket());
     stub(CatalogContract.CREATE_BUCKET, _ -> bucket());
     stub(CatalogContract.DELETE_BUCKET, _ -> new EmptyResponse());
     var durability =

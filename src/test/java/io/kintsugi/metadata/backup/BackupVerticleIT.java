@@ -27,8 +27,6 @@ import io.kintsugi.contract.metadata.BackupContract.RestoreBackup;
 import io.kintsugi.contract.metadata.BackupContract.RestoreReport;
 import io.kintsugi.contract.metadata.BackupContract.TableRows;
 import io.kintsugi.contract.metadata.BackupDifference.Action;
-import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionPolicy;
@@ -637,19 +635,10 @@ class BackupVerticleIT {
 
   @Test
   void restoreAddsOnlyMissingOriginState() throws Exception {
-    client.create(() -> {
-      var bus = client.env().bus();
-      bus.handle(
-          OriginRegistryContract.CHECK_POOL_CHANGE,
-          _ -> Future.succeededFuture(new EmptyResponse()));
-      return bus;
-    });
-    sql(
-        "INSERT INTO health_override VALUES ('a', 'unhealthy', now() + interval '1 hour'), ('expired', 'healthy', now())");
     var backup = backup();
     sql(
         """
-        TRUNCATE origin_secret, health_override;
+        TRUNCATE origin_secret;
         INSERT INTO origin_secret VALUES ('rotated', 'new');
         INSERT INTO origin (origin_id, kind, path, state, incarnation) VALUES ('removed', 's3', '', 'removed', '')
         """);
@@ -658,7 +647,6 @@ class BackupVerticleIT {
             sql(
                 "SELECT string_agg(origin_id || '=' || wrapped, ' ' ORDER BY origin_id) FROM origin_secret"))
         .isEqualTo("lost=old rotated=new");
-    assertThat(sql("SELECT string_agg(origin_id, ' ') FROM health_override")).isEqualTo("a");
   }
 
   @Test

@@ -40,6 +40,8 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /// An in-memory fake of the catalog's origin definitions, drains, policies and health overrides.
 final class OriginFakeRegistry {
+  volatile List<CatalogContract.Bucket> buckets = List.of();
+
   /// The last record of each origin. It is listed only with `listsRecords`.
   final Map<String, RecordedOrigin> records = new ConcurrentHashMap<>();
 
@@ -83,7 +85,7 @@ final class OriginFakeRegistry {
         _ -> Future.succeededFuture(DependentData.NONE));
     bus.handle(
         CatalogContract.LIST_BUCKETS,
-        _ -> Future.succeededFuture(new BucketList(List.of(), Map.of())));
+        _ -> Future.succeededFuture(new BucketList(buckets, Map.of())));
     bus.handle(
         CatalogTreeContract.LOAD_TREES,
         _ -> Future.succeededFuture(new LoadedTrees(List.of(), List.of())));

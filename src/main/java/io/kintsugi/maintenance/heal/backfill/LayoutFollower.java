@@ -7,11 +7,14 @@ import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets.Selection;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.catalog.LayoutContract;
+import io.kintsugi.contract.catalog.LayoutContract.ChangeLayout;
 import io.kintsugi.contract.model.bucket.LayoutMode;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.origin.OriginCapacityContract;
 import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
@@ -134,8 +137,14 @@ final class LayoutFollower {
     var request =
         new UpdateBucket(bucket.name(), null, null, null, null, null, null)
             .withAutomaticLayout(layout, bucket.version());
-    return env.bus()
-        .request(CatalogContract.UPDATE_BUCKET, request)
+    // The pool may have shrunk since it was surveyed, which only a wider layout must fear.
+    var changed =
+        layout.k() > bucket.layout().k() || layout.shards() > bucket.layout().shards()
+            ? env.bus()
+                .request(
+                    LayoutContract.CHANGE_LAYOUT, new ChangeLayout(request, AcceptedRisks.NONE))
+            : env.bus().request(CatalogContract.UPDATE_BUCKET, request);
+    return changed
         .onSuccess(_ ->
             LOG.info(
                 "Layout follows the pool bucket={} from={} to={}",

@@ -74,11 +74,8 @@ public final class PoolManager implements PoolChangeGuard.Placement {
     bus.handle(OriginRegistryContract.GET_POOL, _ -> view());
     bus.handle(OriginRegistryContract.CHANGE_POOL, request -> change(request, guard));
     bus.handle(OriginRegistryContract.CHECK_POOL_CHANGE, guard::check);
-    bus.handle(
-        OriginCapacityContract.GET_POOL_SPACE,
-        _ ->
-            Future.succeededFuture(
-                new PoolSpace(registry.shardSpaces(), PoolConstraints.requiredAcks(config))));
+    bus.handle(OriginCapacityContract.GET_POOL_SPACE, _ -> Future.succeededFuture(space()));
+    new LayoutChangeHandler(bus, guard, this::space).registerHandlers();
     bus.handle(
         OriginRegistryContract.EXPLAIN_PLACEMENT,
         request -> Future.succeededFuture(explain(request)));
@@ -86,6 +83,10 @@ public final class PoolManager implements PoolChangeGuard.Placement {
     bus.subscribe(BackupContract.BACKUP_RESTORED, _ -> reload());
     new IdlePacer(env).every(RELOAD_INTERVAL, this::reload);
     reload();
+  }
+
+  private PoolSpace space() {
+    return new PoolSpace(registry.shardSpaces(), PoolConstraints.requiredAcks(config));
   }
 
   /// Applies a reloaded configuration file, unless a runtime configuration overrides it.

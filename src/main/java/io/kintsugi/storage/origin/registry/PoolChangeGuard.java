@@ -69,14 +69,19 @@ public final class PoolChangeGuard {
     if (change.isEmpty()) {
       return action.get();
     }
+    return runLocked(() -> check(change, accepted).compose(_ -> action.get()));
+  }
+
+  /// Runs `action`, which judges and makes a change itself, while no node can change the pool. The
+  /// registry knows all earlier changes by then.
+  public <T> Future<T> runLocked(Supplier<Future<T>> action) {
     return lock.run(() ->
         catchUpWithPeers()
-            .compose(_ -> check(change, accepted))
             .compose(_ -> action.get())
             .compose(result -> exchangeReports().otherwiseEmpty().map(result)));
   }
 
-  /// Judges a change that its caller makes in several steps, or elsewhere.
+  /// Judges a change as a whole, before its caller makes it in steps that are each judged again.
   public Future<EmptyResponse> check(CheckPoolChange request) {
     var change =
         new PoolChange(

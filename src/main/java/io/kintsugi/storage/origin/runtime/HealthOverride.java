@@ -59,12 +59,6 @@ public final class HealthOverride {
         });
   }
 
-  /// Loads the stored override again, after a backup was restored.
-  public void reload() {
-    initialized = false;
-    restore();
-  }
-
   /// Ignores an override that expired while the origin was not running, or that was set while the
   /// clock was far ahead.
   private void apply(HealthOverrideRow stored) {

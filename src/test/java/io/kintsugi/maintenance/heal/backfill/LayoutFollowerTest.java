@@ -9,6 +9,7 @@ import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.BucketList;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.catalog.LayoutContract;
 import io.kintsugi.contract.model.bucket.LayoutMode;
 import io.kintsugi.contract.origin.OriginCapacityContract;
 import io.kintsugi.core.SimulatedTime;
@@ -53,6 +54,9 @@ class LayoutFollowerTest {
             updates.add(update);
             return Future.succeededFuture(BUCKETS.getFirst());
           });
+      bus.handle(
+          LayoutContract.CHANGE_LAYOUT,
+          request -> bus.request(CatalogContract.UPDATE_BUCKET, request.change()));
       return bus.registered();
     });
   }

@@ -31,6 +31,8 @@ import io.kintsugi.contract.catalog.CatalogContract.VerificationSample;
 import io.kintsugi.contract.catalog.CatalogContract.VerificationSamples;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.GetUploadBacklog;
+import io.kintsugi.contract.catalog.LayoutContract;
+import io.kintsugi.contract.catalog.LayoutContract.ChangeLayout;
 import io.kintsugi.contract.model.bucket.BucketQuota;
 import io.kintsugi.contract.model.bucket.BucketUsage;
 import io.kintsugi.contract.model.bucket.LayoutMode;
@@ -131,8 +133,7 @@ public record BucketResource(RuntimeEnvironment env) {
     var change =
         httpRequest.body(body -> readChange(name, body, ifMatch, accepted, shorteningRefusal));
     return resolveAutomaticLayout(change, accepted)
-        .compose(resolved -> LayoutChangeCheck.requireWritable(env.bus(), resolved, accepted))
-        .compose(resolved -> env.bus().request(CatalogContract.UPDATE_BUCKET, resolved))
+        .compose(resolved -> update(resolved, accepted))
         .compose(bucket -> toResponse(RestResponse.OK, bucket))
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
@@ -149,7 +150,8 @@ public record BucketResource(RuntimeEnvironment env) {
               ? Future.failedFuture(
                   KintsugiException.of(
                       FailureCode.PRECONDITION_FAILED, "Bucket " + name + " does not exist"))
-              : create(change).compose(bucket -> toResponse(RestResponse.CREATED, bucket));
+              : create(change, accepted)
+                  .compose(bucket -> toResponse(RestResponse.CREATED, bucket));
         })
         .map(response -> {
           // The audit log takes this from the response.
@@ -160,6 +162,16 @@ public record BucketResource(RuntimeEnvironment env) {
           }
           return response;
         });
+  }
+
+  private Future<Bucket> update(UpdateBucket change, AcceptedRisks accepted) {
+    return affectsPlacement(change)
+        ? env.bus().request(LayoutContract.CHANGE_LAYOUT, new ChangeLayout(change, accepted))
+        : env.bus().request(CatalogContract.UPDATE_BUCKET, change);
+  }
+
+  private static boolean affectsPlacement(UpdateBucket change) {
+    return change.layout() != null || change.strategy() != null || change.onShortage() != null;
   }
 
   /// A bucket that returns to automatic gets its layout at once. It keeps its parity, unless the
@@ -247,20 +259,23 @@ public record BucketResource(RuntimeEnvironment env) {
 
   /// Creates the bucket, then applies the settings that creation does not accept. A retry completes
   /// a partial result.
-  private Future<Bucket> create(UpdateBucket request) {
+  private Future<Bucket> create(UpdateBucket request, AcceptedRisks accepted) {
     var bus = env.bus();
-    return bus.request(
-            CatalogContract.CREATE_BUCKET,
-            new CreateBucket(request.name(), request.layout(), request.bucketClass(), null))
-        .compose(bucket ->
-            request.strategy() == null
-                    && request.onShortage() == null
-                    && request.versioning() == null
-                    && request.quota() == null
-                    && request.softDelete() == null
-                    && request.remoteWrites() == null
-                ? Future.succeededFuture(bucket)
-                : bus.request(CatalogContract.UPDATE_BUCKET, request));
+    var created =
+        affectsPlacement(request)
+            ? bus.request(LayoutContract.CREATE_WITH_LAYOUT, new ChangeLayout(request, accepted))
+            : bus.request(
+                CatalogContract.CREATE_BUCKET,
+                new CreateBucket(request.name(), null, request.bucketClass(), null));
+    return created.compose(bucket ->
+        request.strategy() == null
+                && request.onShortage() == null
+                && request.versioning() == null
+                && request.quota() == null
+                && request.softDelete() == null
+                && request.remoteWrites() == null
+            ? Future.succeededFuture(bucket)
+            : update(request, accepted));
   }
 
   private Future<RestResponse> delete(RestRequest httpRequest) {

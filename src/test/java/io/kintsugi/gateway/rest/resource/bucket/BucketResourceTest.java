@@ -6,6 +6,7 @@ import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
 import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
+import io.kintsugi.contract.catalog.LayoutContract;
 import io.kintsugi.contract.model.bucket.BucketQuota;
 import io.kintsugi.contract.model.bucket.BucketUsage;
 import io.kintsugi.contract.model.shard.ErasureLayout;
@@ -27,17 +28,17 @@ class BucketResourceTest extends RestFixture {
   @Test
   void putCreatesMissingBucket() {
     stubs.fail(
-        CatalogContract.UPDATE_BUCKET,
-        KintsugiException.of(FailureCode.NOT_FOUND, "no bucket b-1"));
+        LayoutContract.CHANGE_LAYOUT, KintsugiException.of(FailureCode.NOT_FOUND, "no bucket b-1"));
     var response =
         client.call(
             "PUT",
             "/api/v1/buckets/b-1?accept_risk=writes-stop",
             "{\"layout\":{\"k\":6,\"m\":2},\"class\":\"critical\"}");
     assertThat(response.status()).isEqualTo(201);
-    assertThat(stubs.lastRequest(CatalogContract.CREATE_BUCKET))
+    assertThat(stubs.lastRequest(LayoutContract.CREATE_WITH_LAYOUT).change())
         .isEqualTo(
-            new CatalogContract.CreateBucket("b-1", new ErasureLayout(6, 2), "critical", null));
+            new CatalogContract.UpdateBucket(
+                "b-1", new ErasureLayout(6, 2), "critical", null, null, null, null));
   }
 
   @Test

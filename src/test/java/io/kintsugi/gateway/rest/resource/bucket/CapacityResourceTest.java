@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.withinPercentage;
 
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.BucketList;
+import io.kintsugi.contract.catalog.LayoutContract;
 import io.kintsugi.contract.model.bucket.LayoutMode;
 import io.kintsugi.contract.origin.OriginCapacityContract;
 import io.kintsugi.core.FailureCode;
@@ -119,7 +120,8 @@ class CapacityResourceTest extends RestFixture {
     assertThat(update.layoutMode()).isEqualTo(LayoutMode.AUTO);
     assertThat(update.layout()).isNull();
     client.call("PUT", path, "{\"layout\":\"auto\",\"confirm_lower_protection\":true}");
-    assertThat(stubs.lastRequest(CatalogContract.UPDATE_BUCKET).layout()).hasToString("2+1");
+    assertThat(stubs.lastRequest(LayoutContract.CHANGE_LAYOUT).change().layout())
+        .hasToString("2+1");
     assertThat(client.call("PUT", path, "{\"layout\":\"2+1\"}").status()).isEqualTo(400);
   }
 
