@@ -60,7 +60,7 @@ final class ClusterKeyCheck {
   void installSupplied() {
     var supplied = config.secrets().clusterKey();
     if (supplied != null && !Files.exists(config.clusterKeyFile(), LinkOption.NOFOLLOW_LINKS)) {
-      SecretFile.write(config.clusterKeyFile(), supplied.revealHex() + "\n");
+      config.secrets().keyFiles().write(config.clusterKeyFile(), supplied);
     }
   }
 
@@ -78,7 +78,7 @@ final class ClusterKeyCheck {
       throw ClusterKeyException.missing(file);
     }
     SecretFile.write(config.dataDir().resolve(StoreGuard.NEW_KEY_FILE), "");
-    SecretFile.write(file, ClusterKey.generate(new SecureRandom()).revealHex() + "\n");
+    config.secrets().keyFiles().write(file, ClusterKey.generate(new SecureRandom()));
     LOG.info(
         "Generated a cluster key; back it up, since data cannot be verified without it file={}",
         file);

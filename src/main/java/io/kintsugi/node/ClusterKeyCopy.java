@@ -22,8 +22,8 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// The copy of the cluster key on one volume of `kintsugi server`. No other class reads or writes
-/// these files. All methods block.
+/// The copy of the cluster key on one volume of `kintsugi server`, or the keys in a data directory
+/// there. All methods block.
 ///
 /// A copy is [wrapped][WrappedClusterKey] with the root password. One that 1.0.0-rc.3 wrote is
 /// plain, and is read until it is replaced.
@@ -54,6 +54,31 @@ public record ClusterKeyCopy(Path directory, RootPasswords passwords) {
   /// Returns whether a key of this ring is here, but needs another password.
   public boolean hasLockedKeyOf(SealedKeyRing ring) {
     return readAll().anyMatch(file -> file.key() == null && ring.keyIds().contains(file.keyId()));
+  }
+
+  /// Returns whether the file `cluster.key` needs another password.
+  public boolean isLocked() {
+    try {
+      return readFile(KEY_FILE).filter(file -> file.key() == null).isPresent();
+    } catch (IOException _) {
+      return false;
+    }
+  }
+
+  /// Wraps each key that can be read like a new copy. The target of a link is the operator's.
+  public void rewrap() throws IOException {
+    for (var name : fileNames()) {
+      var stored = readFile(name).orElse(null);
+      if (stored == null || stored.key() == null || Files.isSymbolicLink(directory.resolve(name))) {
+        continue;
+      }
+      var wrapped = stored.wrapped();
+      if (wrapped == null
+          || !passwords.isUpToDate(wrapped)
+          || !wrapped.derivation().equals(passwords.prepareWrapping())) {
+        change(name, stored, passwords.wrap(stored.key()));
+      }
+    }
   }
 
   /// Removes the files of these keys.

@@ -1,5 +1,6 @@
 package io.kintsugi.node;
 
+import io.kintsugi.common.config.ClusterKeyFiles;
 import io.kintsugi.common.config.NodeConfig;
 import io.kintsugi.common.config.SecretFile;
 import io.kintsugi.common.config.StartupException;
@@ -57,6 +58,7 @@ final class KeyRingKeeper {
   private final NodeConfig config;
   private final MessageBus bus;
   private final Path ringFile;
+  private final ClusterKeyFiles keyFiles;
   private final KeyRing keys;
   private final KeyCopyKeeper copies;
   private final ScheduledExecutorService executor =
@@ -72,12 +74,12 @@ final class KeyRingKeeper {
   KeyRingKeeper(NodeConfig config, List<ClusterKeyCopy> keyCopies, MessageBus bus) {
     this.config = config;
     this.bus = bus;
+    keyFiles = config.secrets().keyFiles();
     ringFile = config.dataDir().resolve("key-ring");
-    keys = KeyRing.of(readKey(config.clusterKeyFile()));
+    keys = KeyRing.of(keyFiles.read(config.clusterKeyFile()));
     otherKeys().forEach(keys::addClusterKey);
     Stream.of(config.newClusterKeyFile(), config.rotatedClusterKeyFile())
-        .filter(Files::exists)
-        .forEach(file -> keys.addClusterKey(readKey(file)));
+        .forEach(file -> keyFiles.find(file).ifPresent(keys::addClusterKey));
     copies = new KeyCopyKeeper(keyCopies, keys);
     ProcessKeyRings.register(config.clusterKeyFile(), keys);
   }
@@ -91,17 +93,9 @@ final class KeyRingKeeper {
     var stored = config.dataDir().resolve("cluster.key");
     return Stream.concat(
             Stream.ofNullable(config.secrets().clusterKey()),
-            Files.exists(stored) ? Stream.of(readKey(stored)) : Stream.empty())
+            keyFiles.find(stored).stream())
         .distinct()
         .toList();
-  }
-
-  private static ClusterKey readKey(Path file) {
-    try {
-      return ClusterKey.parse(SecretFile.read(file).strip());
-    } catch (IllegalArgumentException e) {
-      throw new StartupException("Invalid cluster key in " + file + ": " + e.getMessage(), e);
-    }
   }
 
   /// Chooses the ring to start with. Throws if the node's key is not one of the store's.
@@ -165,7 +159,7 @@ final class KeyRingKeeper {
   private ClusterKeyException wrongKey(SealedKeyRing ring) {
     return new ClusterKeyException(
         "Cannot start: the cluster key does not verify this store. It "
-            + ring.describeMismatch(readKey(config.clusterKeyFile()).keyId()));
+            + ring.describeMismatch(keyFiles.read(config.clusterKeyFile()).keyId()));
   }
 
   private @Nullable SealedKeyRing readRingFile() {
@@ -294,19 +288,19 @@ final class KeyRingKeeper {
             ? config.clusterKeyFile()
             : config.rotatedClusterKeyFile();
     var newest = keys.findClusterKey(ring.keyIds().getLast());
-    boolean isConfigured = Objects.equals(newest, readKey(config.clusterKeyFile()));
+    boolean isConfigured = Objects.equals(newest, keyFiles.read(config.clusterKeyFile()));
     var unsaved =
-        isConfigured || (Files.exists(ownFile) && Objects.equals(newest, readKey(ownFile)))
+        isConfigured || Objects.equals(newest, keyFiles.find(ownFile).orElse(null))
             ? null
             : newest;
-    if (unsaved != null) {
-      writeIfChanged(config.newClusterKeyFile(), unsaved.revealHex());
+    if (unsaved != null && !keyFiles.holds(config.newClusterKeyFile(), unsaved)) {
+      keyFiles.write(config.newClusterKeyFile(), unsaved);
     }
     writeIfChanged(ringFile, ring.toString());
     if (ring.pendingKeyId() == null) {
       if (unsaved != null) {
         CrashPoint.KEYS_STORED.hit();
-        writeIfChanged(ownFile, unsaved.revealHex());
+        keyFiles.write(ownFile, unsaved);
         LOG.info("Cluster key replaced keyId={}", ClusterKey.formatId(unsaved.keyId()));
       }
       delete(config.newClusterKeyFile());

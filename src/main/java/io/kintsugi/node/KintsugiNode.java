@@ -84,7 +84,7 @@ public final class KintsugiNode {
   private final VerticleDeployer deployer;
   private final TlsIdentityKeeper tlsIdentity;
   private final ListenerCertificate certificate;
-  private final List<ClusterKeyCopy> keyCopies;
+  private final ServerFiles serverFiles;
   private final CompletableFuture<ConfigReloader> reloader = new CompletableFuture<>();
   private volatile NodeConfig config;
   private volatile @Nullable DatabaseSupervisor supervisor;
@@ -101,7 +101,7 @@ public final class KintsugiNode {
       boolean offline,
       Future<Void> cancelled) {
     this.config = config;
-    keyCopies = serverFiles.keyCopies();
+    this.serverFiles = serverFiles;
     this.verticles = verticles;
     this.cancelled = cancelled;
     var tracer =
@@ -281,6 +281,7 @@ public final class KintsugiNode {
         key.removeKey();
         throw e;
       }
+      serverFiles.protectKeys().run();
       membership.register(vertx, KintsugiNode::exit);
       keyRing().start(vertx.getOrCreateContext());
     } else if (name.equals("origin") && deployer.isRunning(name)) {
@@ -301,7 +302,7 @@ public final class KintsugiNode {
   private KeyRingKeeper keyRing() {
     var keeper = keyRing;
     if (keeper == null) {
-      keeper = new KeyRingKeeper(config, keyCopies, bus());
+      keeper = new KeyRingKeeper(config, serverFiles.keyCopies(), bus());
       keyRing = keeper;
     }
     return keeper;
@@ -374,7 +375,8 @@ public final class KintsugiNode {
           deployer.deploy(entry, config, cancelled);
         }
         if (entry.name().equals("catalog")) {
-          membership.register(vertx, KintsugiNode::exit);
+          serverFiles.protectKeys().run();
+      membership.register(vertx, KintsugiNode::exit);
           keyRing().syncSoon();
         }
       }

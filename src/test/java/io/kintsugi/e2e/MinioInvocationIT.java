@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.tool.cli.CliResult;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -260,7 +261,7 @@ class MinioInvocationIT {
     }
 
     Files.move(work.resolve("data1"), work.resolve("lost"));
-    assertOtherVolumesNeedTheRootPassword();
+    assertEachVolumeNeedsTheRootPassword();
     var refused = runServer("data1 data3 data2", "MINIO_ROOT_PASSWORD=another-password");
     assertThat(refused.output()).contains("MINIO_ROOT_PASSWORD_OLD");
     assertThat(work.resolve("data1")).doesNotExist();
@@ -321,9 +322,14 @@ class MinioInvocationIT {
         .isZero();
   }
 
-  private void assertOtherVolumesNeedTheRootPassword() throws Exception {
-    var key = Files.readString(work.resolve("lost/kintsugi_store/node/cluster.key")).strip();
-    var search = "grep -rlF -e %s -e %s data2 data3 || true".formatted(key, secretOf(ROOT));
+  private void assertEachVolumeNeedsTheRootPassword() throws Exception {
+    var file = work.resolve("lost/kintsugi_store/node/cluster.key").toString();
+    var password = Map.of("MINIO_ROOT_PASSWORD", secretOf(ROOT));
+    var key = CliResult.run(password, "cluster-key", "decrypt", file).out().strip();
+    assertThat(key).matches("\\p{XDigit}{64}");
+    var digest = Digests.sha256Hex(ROOT + ":" + secretOf(ROOT));
+    var search =
+        "grep -rlF -e %s -e %s -e %s lost data2 data3 || true".formatted(key, secretOf(ROOT), digest);
     assertThat(shell(search)).isEmpty();
     assertThat(extract(Map.of()).err()).contains("encrypted with the root password");
 

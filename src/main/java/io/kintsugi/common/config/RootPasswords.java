@@ -1,5 +1,6 @@
 package io.kintsugi.common.config;
 
+import java.util.concurrent.ConcurrentHashMap;
 import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.WrappedClusterKey;
 import io.kintsugi.core.format.WrappedClusterKey.Derivation;
@@ -18,13 +19,20 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Deriving a key is slow on purpose. Derived keys are therefore kept, and all copies share a salt.
 public final class RootPasswords {
+  static final String VARIABLE = "MINIO_ROOT_PASSWORD";
   public static final String PREVIOUS_VARIABLE = "MINIO_ROOT_PASSWORD_OLD";
+
+  private static final Map<List<String>, RootPasswords> BY_PASSWORDS = new ConcurrentHashMap<>();
+
+  static final RootPasswords NONE = new RootPasswords(List.of(), Derivation.ITERATIONS);
 
   private record Input(int password, Derivation derivation) {}
 
   private final List<String> passwords;
   private final int iterations;
   private final Map<Input, ClusterKey> derived = new HashMap<>();
+  private final Map<Derivation, ClusterKey> earlierWrappingKeys = new HashMap<>();
+  private final Map<Integer, ClusterKey> knownKeys = new HashMap<>();
   private @Nullable Derivation current;
 
   /// @param passwords the present one first
@@ -34,10 +42,11 @@ public final class RootPasswords {
     this.iterations = iterations;
   }
 
-  /// MinIO's image names a file that need not exist, so such a file is no error.
+  /// Returns the process's instance for these passwords, so that each key is derived once. MinIO's
+  /// image names a file that need not exist, so such a file is no error.
   public static RootPasswords fromEnvironment(Map<String, String> env) {
     var passwords = new ArrayList<String>();
-    for (var variable : List.of("MINIO_ROOT_PASSWORD", PREVIOUS_VARIABLE)) {
+    for (var variable : List.of(VARIABLE, PREVIOUS_VARIABLE)) {
       passwords.add(env.getOrDefault(variable, ""));
       var file = Path.of(env.getOrDefault(variable + "_FILE", ""));
       if (Files.isRegularFile(file)) {
@@ -46,21 +55,26 @@ public final class RootPasswords {
     }
     // The token of the root user is USER:PASSWORD.
     passwords.add(env.getOrDefault("KINTSUGI_TOKEN", "").replaceFirst("^[^:]*:?", ""));
-    return new RootPasswords(passwords, Derivation.ITERATIONS);
+    return BY_PASSWORDS.computeIfAbsent(
+        List.copyOf(passwords), _ -> new RootPasswords(passwords, Derivation.ITERATIONS));
   }
 
   /// Reads the content of a key file that the user has named, plain or wrapped. The message of the
   /// [IllegalArgumentException] continues a sentence that begins with the file's name.
   public static ClusterKey parseKey(String text, Map<String, String> env) {
+    return WrappedClusterKey.parse(text).isPresent()
+        ? fromEnvironment(env).parseKey(text)
+        : NONE.parseKey(text);
+  }
+
+  ClusterKey parseKey(String text) {
     var wrapped = WrappedClusterKey.parse(text);
     if (wrapped.isPresent()) {
-      var given = fromEnvironment(env);
       var problem =
-          given.passwords.isEmpty()
+          passwords.isEmpty()
               ? "is encrypted with the root password"
               : "does not open with the given root password";
-      return given
-          .open(wrapped.get())
+      return open(wrapped.get())
           .orElseThrow(() ->
               new IllegalArgumentException(
                   problem
@@ -78,7 +92,22 @@ public final class RootPasswords {
     return passwords.size() > 1;
   }
 
-  /// Tries each password.
+  /// Opens from now on what an earlier password has wrapped with this derived key.
+  public synchronized void addWrappingKey(Derivation derivation, ClusterKey wrappingKey) {
+    earlierWrappingKeys.put(derivation, wrappingKey);
+  }
+
+  /// Takes this key for the copies that name its id, whichever password they need.
+  public synchronized void addKnownKey(ClusterKey key) {
+    knownKeys.put(key.keyId(), key);
+  }
+
+  /// Returns the key that the present password gives.
+  public synchronized ClusterKey wrappingKey(Derivation derivation) {
+    return derive(0, derivation);
+  }
+
+  /// Tries each password, and then the keys that were added.
   public synchronized Optional<ClusterKey> open(WrappedClusterKey wrapped) {
     for (int index = 0; index < passwords.size(); index++) {
       var key = open(wrapped, index);
@@ -86,7 +115,9 @@ public final class RootPasswords {
         return key;
       }
     }
-    return Optional.empty();
+    return Optional.ofNullable(earlierWrappingKeys.get(wrapped.derivation()))
+        .flatMap(wrapped::unwrap)
+        .or(() -> Optional.ofNullable(knownKeys.get(wrapped.keyId())));
   }
 
   /// Returns whether a copy is protected like a new one.

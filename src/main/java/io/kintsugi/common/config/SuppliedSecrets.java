@@ -1,5 +1,6 @@
 package io.kintsugi.common.config;
 
+import io.kintsugi.core.format.WrappedClusterKey;
 import io.kintsugi.core.Secret;
 import io.kintsugi.core.format.ClusterKey;
 import java.nio.file.Path;
@@ -15,7 +16,8 @@ public record SuppliedSecrets(
     @Nullable Secret adminToken,
     @Nullable Secret adminLogin,
     @Nullable ClusterKey clusterKey,
-    @Nullable Path clusterKeyFile) {
+    @Nullable Path clusterKeyFile,
+    ClusterKeyFiles keyFiles) {
   private static final int MIN_TOKEN_LENGTH = 16;
 
   public static SuppliedSecrets resolve(Map<String, String> env) {
@@ -31,22 +33,28 @@ public record SuppliedSecrets(
       throw new StartupException(
           "KINTSUGI_ADMIN_LOGIN must be USER:PASSWORD, with a password of at least 8 characters");
     }
-    var key = read(env, "KINTSUGI_CLUSTER_KEY");
+    var keyText = read(env, "KINTSUGI_CLUSTER_KEY");
+    var key = keyText == null ? null : parseClusterKey(keyText, env);
     var keyFile = env.getOrDefault("KINTSUGI_CLUSTER_KEY_FILE", "");
     return new SuppliedSecrets(
         token == null ? null : new Secret(token),
         login == null ? null : new Secret(login),
-        key == null ? null : parseClusterKey(key),
-        keyFile.isEmpty() ? null : Path.of(keyFile).toAbsolutePath());
+        key,
+        keyFile.isEmpty() ? null : Path.of(keyFile).toAbsolutePath(),
+        ClusterKeyFiles.fromEnvironment(env, key));
   }
 
-  private static ClusterKey parseClusterKey(String hex) {
-    if (!hex.matches("\\p{XDigit}{64}")) {
+  private static ClusterKey parseClusterKey(String text, Map<String, String> env) {
+    if (!text.matches("\\p{XDigit}{64}") && WrappedClusterKey.parse(text).isEmpty()) {
       throw new StartupException(
           "KINTSUGI_CLUSTER_KEY must be 64 hexadecimal digits. Generate one with: openssl rand"
               + " -hex 32");
     }
-    return ClusterKey.parse(hex);
+    try {
+      return RootPasswords.parseKey(text, env);
+    } catch (IllegalArgumentException e) {
+      throw new StartupException("The supplied cluster key " + e.getMessage(), e);
+    }
   }
 
   /// Like [#read(Map, String)], but falls back to a file that the configuration names.

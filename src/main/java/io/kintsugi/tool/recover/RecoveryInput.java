@@ -1,5 +1,6 @@
 package io.kintsugi.tool.recover;
 
+import io.kintsugi.core.format.WrappedClusterKey;
 import io.kintsugi.common.config.CommandText;
 import io.kintsugi.common.config.NodeConfig;
 import io.kintsugi.common.config.RecoverOptions;
@@ -115,8 +116,12 @@ record RecoveryInput(
               + " directory with --key-file. Without it, 'kintsugi extract' can still copy the"
               + " unencrypted objects from unencrypted origins.");
     }
+    var text = SecretFile.read(file).strip();
+    if (WrappedClusterKey.parse(text).isPresent()) {
+      return config.secrets().keyFiles().read(file);
+    }
     try {
-      return ClusterKey.parse(SecretFile.read(file).strip());
+      return ClusterKey.parse(text);
     } catch (IllegalArgumentException _) {
       throw refusal(file + " is damaged. Move it away and give a copy of the key with --key-file.");
     }
@@ -137,7 +142,7 @@ record RecoveryInput(
     var stored = config.dataDir().resolve("cluster.key");
     if (supplied != null
         && Files.exists(stored)
-        && !SecretFile.read(stored).strip().equalsIgnoreCase(supplied.revealHex())) {
+        && !config.secrets().keyFiles().holds(stored, supplied)) {
       throw refusal(
           "%s holds another key, so this data directory belongs to another store. Move it away, or choose a new one with --data."
               .formatted(stored));

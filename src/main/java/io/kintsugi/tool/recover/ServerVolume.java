@@ -24,6 +24,7 @@ import java.util.stream.Stream;
 /// - `node` is the data directory, on one of the volumes.
 /// - `recovering` exists while that is being recovered.
 /// - `cluster.key` is a [copy of the key][ClusterKeyCopy], if there are several volumes.
+/// - `escrow` and `escrow-secret` are the halves of the [WrappingKeyEscrow].
 ///
 /// @param claim the origin directory that the volume had when it was examined
 record ServerVolume(Path root, Claim claim) {
@@ -74,7 +75,7 @@ record ServerVolume(Path root, Claim claim) {
     return new ClusterKeyCopy(store(), passwords);
   }
 
-  /// Returns the keys of the data directory, which are plain.
+  /// Returns the keys of the data directory.
   ClusterKeyCopy dataDirKeys(RootPasswords passwords) {
     return new ClusterKeyCopy(dataDir(), passwords);
   }

@@ -1,5 +1,7 @@
 package io.kintsugi.tool.recover;
 
+import org.slf4j.LoggerFactory;
+import org.slf4j.Logger;
 import io.kintsugi.common.config.RootPasswords;
 import io.kintsugi.common.config.StartupException;
 import io.kintsugi.core.format.ClusterKey;
@@ -34,13 +36,16 @@ record VolumeLayout(
     ServerVolume home,
     @Nullable ClusterKey copiedKey,
     @Nullable SealedKeyRing ring) {
+  private static final Logger LOG = LoggerFactory.getLogger(VolumeLayout.class);
 
   /// Reads the volumes and changes nothing. Throws [StartupException] unless they are one store.
   static VolumeLayout plan(
       List<Path> roots, @Nullable ClusterKey suppliedKey, RootPasswords passwords) {
     var volumes = roots.stream().map(ServerVolume::examine).toList();
+    new WrappingKeyEscrow(volumes, passwords).open();
     var copied =
         volumes.stream().flatMap(volume -> volume.keyCopy(passwords).read().stream()).toList();
+    copied.forEach(passwords::addKnownKey);
     // Without a key, the markers are read but not verified.
     var keys = KeyRing.of(ClusterKey.generate(new SecureRandom()));
     Stream.concat(copied.stream(), Stream.ofNullable(suppliedKey)).forEach(keys::addClusterKey);
@@ -68,26 +73,43 @@ record VolumeLayout(
     return layout;
   }
 
-  /// The data directory has the key without a password, unless it is lost or missed a rotation.
   private void requireUnlockedKey(RootPasswords passwords) {
-    if (ring != null
-        && copiedKey == null
-        && chooseKey(home.dataDirKeys(passwords).read(), ring) == null
-        && volumes.stream().anyMatch(volume -> volume.keyCopy(passwords).hasLockedKeyOf(ring))) {
+    var own = home.dataDirKeys(passwords);
+    if (own.isLocked()
+        || (ring != null
+            && copiedKey == null
+            && chooseKey(own.read(), ring) == null
+            && (own.hasLockedKeyOf(ring)
+                || volumes.stream()
+                    .anyMatch(volume -> volume.keyCopy(passwords).hasLockedKeyOf(ring))))) {
       var advice =
           passwords.hasPrevious()
-              ? "The password in %s does not open them either. Set it to the one with which the volumes were last used"
+              ? "The password in %s does not open it either. Set it to the one with which the volumes were last used"
               : "Set %s to the previous password for one start";
       throw new StartupException(
-          ("Cannot start: the data directory is missing or outdated, and the copies of the cluster"
-                  + " key on the volumes are encrypted with another root password. %s, or supply"
-                  + " the key with KINTSUGI_CLUSTER_KEY_FILE.")
+          ("Cannot start: the cluster key on the volumes is encrypted with another root password."
+                  + " %s, or supply the saved key with KINTSUGI_CLUSTER_KEY_FILE. Nothing was"
+                  + " changed.")
               .formatted(advice.formatted(RootPasswords.PREVIOUS_VARIABLE)));
     }
   }
 
-  /// Removes the plain keys of the data directories that are no longer used, except for one that
-  /// may exist nowhere else.
+  /// Puts the keys of the data directory under the present password. After a crash, each of them
+  /// still opens with that or the previous one. A full or failing disk does not stop the start.
+  void protectKeys(RootPasswords passwords) {
+    try {
+      home.dataDirKeys(passwords).rewrap();
+      new WrappingKeyEscrow(volumes, passwords).renew(home);
+    } catch (IOException e) {
+      LOG.error(
+          "Cannot put the cluster key under the present root password, the next start tries again directory={} cause=\"{}\"",
+          home.dataDir(),
+          e.toString());
+    }
+  }
+
+  /// Removes the keys of the data directories that are no longer used. One that may exist nowhere
+  /// else is wrapped instead.
   void removeOutdatedKeys(
       @Nullable ClusterKey suppliedKey, RootPasswords passwords, PrintStream err) {
     var inUse = new ArrayList<>(home.dataDirKeys(passwords).read());
@@ -99,6 +121,7 @@ record VolumeLayout(
           volume
               .dataDirKeys(passwords)
               .remove(key -> inUse.contains(key) || former.contains(key.keyId()));
+          volume.dataDirKeys(passwords).rewrap();
         }
       } catch (IOException e) {
         err.printf(

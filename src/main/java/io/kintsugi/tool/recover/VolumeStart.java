@@ -74,10 +74,9 @@ public record VolumeStart(List<String> serveArguments, ServerFiles files) {
             .map(volume -> volume.keyCopy(passwords))
             .filter(copy -> (roots.size() > 1 && suppliedKey == null) || copy.exists())
             .toList();
-    if (!keyCopies.isEmpty()) {
-      var _ = passwords.prepareWrapping();
-    }
-    return new VolumeStart(serveArguments, new ServerFiles(keyCopies, arguments.translatedFiles));
+    return new VolumeStart(
+        serveArguments,
+        new ServerFiles(keyCopies, arguments.translatedFiles, () -> layout.protectKeys(passwords)));
   }
 
   private static NodeConfig resolve(List<String> serveArguments, Map<String, String> env) {

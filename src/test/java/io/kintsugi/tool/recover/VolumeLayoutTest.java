@@ -143,10 +143,56 @@ class VolumeLayoutTest {
     assertThatThrownBy(() -> plan("empty", "b")).hasMessageNotContaining("either");
     passwords = new RootPasswords(List.of("present", "mistyped"), 10);
     assertThatThrownBy(() -> plan("empty", "b"))
-        .hasMessageContaining("MINIO_ROOT_PASSWORD_OLD does not open them either");
+        .hasMessageContaining("MINIO_ROOT_PASSWORD_OLD does not open it either");
 
     passwords = new RootPasswords(List.of("present", "previous"), 10);
     assertThat(plan("empty", "b").copiedKey()).isEqualTo(newKey);
+  }
+
+  private VolumeLayout startWith(String password, String... volumes) {
+    passwords = new RootPasswords(List.of(password), 10);
+    var layout = plan(volumes);
+    layout.createDirectories();
+    layout.protectKeys(passwords);
+    return layout;
+  }
+
+  private void createPlainDataDirectory() throws IOException {
+    mark("a", "store", "disk-1", pending);
+    Files.createDirectory(store("a").resolve("node"));
+    copyKey("a", "node/cluster.key", oldKey);
+    copyKey("a", "node/cluster.key.new", newKey);
+  }
+
+  @Test
+  void passwordChangesWithAnyOtherVolumeButNotWithTheFirstAlone() throws IOException {
+    createPlainDataDirectory();
+    startWith("first", "a", "b", "c");
+    assertThatThrownBy(() -> startWith("guess", "a", "empty"))
+        .hasMessageContainingAll("MINIO_ROOT_PASSWORD_OLD", "KINTSUGI_CLUSTER_KEY_FILE");
+    assertThat(work.resolve("empty")).doesNotExist();
+
+    startWith("second", "c", "a");
+
+    assertThatThrownBy(() -> startWith("first", "a")).hasMessageContaining("another root password");
+    assertThat(startWith("second", "a").home().dataDirKeys(passwords).read())
+        .containsExactly(oldKey, newKey);
+  }
+
+  @Test
+  void singleVolumeTakesThePreviousPasswordOrTheSavedKey() throws IOException {
+    createPlainDataDirectory();
+    startWith("first", "a");
+    assertThatThrownBy(() -> startWith("second", "a")).hasMessageContaining("_OLD");
+
+    passwords = new RootPasswords(List.of("second", "first"), 10);
+    plan("a").protectKeys(passwords);
+    startWith("second", "a");
+
+    passwords = new RootPasswords(List.of("third"), 10);
+    passwords.addKnownKey(oldKey);
+    VolumeLayout.plan(List.of(work.resolve("a")), oldKey, passwords).protectKeys(passwords);
+    assertThat(startWith("third", "a").home().dataDirKeys(passwords).read()).containsExactly(oldKey);
   }
 
   @Test
@@ -162,6 +208,7 @@ class VolumeLayoutTest {
     plan("old", "current").removeOutdatedKeys(null, passwords, System.err);
 
     assertThat(outdated.toFile().list()).containsExactly("cluster.key.other");
+    assertThat(outdated.resolve("cluster.key.other")).content().startsWith("kw1:");
     assertThat(store("current").resolve("node/cluster.key")).exists();
   }
 

@@ -72,6 +72,14 @@ public final class ClusterKeyCommand extends Subcommand implements Callable<Inte
     return print(api().post(PATH + "/retire", AdminApiClient.object()), "");
   }
 
+  @Command(
+      description =
+          "Prints the key in a key file of 'kintsugi server', which needs MINIO_ROOT_PASSWORD.")
+  int decrypt(@Parameters(paramLabel = "FILE", description = "The key file.") Path file) {
+    var hex = parseKey(file, readText(file)).revealHex();
+    return printMessage(AdminApiClient.object().put("key", hex), hex);
+  }
+
   private int print(JsonNode key, String firstLine) {
     var lines = new ArrayList<String>();
     var retirement = key.path("retirement");
@@ -126,13 +134,24 @@ public final class ClusterKeyCommand extends Subcommand implements Callable<Inte
   }
 
   private String readKeyId(Path copy) {
-    var text = new String(InputFiles.readBytes(copy, MAX_FILE_BYTES), ISO_8859_1).strip();
+    var text = readText(copy);
+    var key = parseKey(copy, text);
+    if (WrappedClusterKey.parse(text).isPresent()) {
+      err()
+          .println(
+              "kintsugi: this copy is encrypted; keep today's root password with it, or save the"
+                  + " output of 'kintsugi cluster-key decrypt COPY' instead");
+    }
+    return ClusterKey.formatId(key.keyId());
+  }
+
+  private static String readText(Path file) {
+    return new String(InputFiles.readBytes(file, MAX_FILE_BYTES), ISO_8859_1).strip();
+  }
+
+  private ClusterKey parseKey(Path copy, String text) {
     try {
-      var key = RootPasswords.parseKey(text, root().environment());
-      if (WrappedClusterKey.parse(text).isPresent()) {
-        err().println("kintsugi: this copy is encrypted; keep today's root password with it");
-      }
-      return ClusterKey.formatId(key.keyId());
+      return RootPasswords.parseKey(text, root().environment());
     } catch (IllegalArgumentException e) {
       throw new CliException("USAGE", copy + " " + e.getMessage(), e);
     }
