@@ -1,5 +1,6 @@
 package io.kintsugi.node;
 
+import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.common.config.DeclaredSetup;
 import io.kintsugi.common.config.DeclaredSetup.DeclaredBucket;
 import io.kintsugi.common.config.StartupException;
@@ -234,6 +235,13 @@ final class DeclaredSetupApplier {
         : updateIf(bucket -> bucket.softDeleteSeconds() < seconds, update, "putBucket");
   }
 
+  private static String describe(UpdateBucket update) {
+    var change = update.softDelete();
+    return change == null
+        ? ""
+        : " soft_delete_change=" + DurationFormat.formatExact(change.seconds() * 1000);
+  }
+
   private Future<Void> updateIf(Predicate<Bucket> needed, UpdateBucket update, String action) {
     return env.bus()
         .request(CatalogContract.GET_BUCKET, new CatalogContract.GetBucket(update.name()))
@@ -241,7 +249,7 @@ final class DeclaredSetupApplier {
             needed.test(bucket)
                 ? env.bus()
                     .request(CatalogContract.UPDATE_BUCKET, update)
-                    .onSuccess(_ -> report(action, update.name()))
+                    .onSuccess(_ -> report(action, update.name() + describe(update)))
                     .mapEmpty()
                 : Future.succeededFuture());
   }

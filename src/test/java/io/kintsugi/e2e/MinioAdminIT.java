@@ -76,7 +76,7 @@ class MinioAdminIT {
         .containsPattern("enabled +app +uploads");
     assertThat(mc("mc admin info s")).contains("3 drives online", "Kintsugi");
     assertThat(RunningMinio.cli(node, "system audit").out())
-        .contains("createUser", "accessKey=app", "policies=[\"uploads\"]")
+        .contains("setUserSecret", "createUser", "accessKey=app", "policies=[\"uploads\"]")
         .doesNotContain("-secret-key");
   }
 
@@ -450,7 +450,7 @@ class MinioAdminIT {
     assertThat(cli("buckets purge guarded --confirm-purge")).contains("Purged 1 ");
     assertThat(cli("buckets list --deleted")).doesNotContain("guarded");
     assertThat(cli("system audit"))
-        .contains("soft_delete_change=off", "purged_versions=1", "before=");
+        .contains("soft_delete=\"off\"", "soft_delete_change=off", "purged_versions=1", "before=");
   }
 
   private static String cli(String command) {

@@ -245,7 +245,11 @@ public final class RestAccessControl {
     }
     var caller = callerOf(context);
     var risks = String.join(",", query.getAll(OpenApiDocument.ACCEPT_RISK));
-    var target = caller.target() + (risks.isEmpty() ? "" : " accept_risk=" + risks);
+    // No setting of a bucket is a secret.
+    var target =
+        caller.target()
+            + (risks.isEmpty() ? "" : " accept_risk=" + risks)
+            + (operation.id().equals("putBucket") ? request.describeBody() : "");
     return record(
         new Caller(caller.principal(), caller.client(), target),
         actionsOf(operation, request),

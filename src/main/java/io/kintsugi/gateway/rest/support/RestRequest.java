@@ -2,6 +2,8 @@ package io.kintsugi.gateway.rest.support;
 
 import static java.util.Objects.requireNonNull;
 
+import java.util.stream.Collectors;
+import io.vertx.core.json.Json;
 import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.common.authorization.BucketAccess;
 import io.kintsugi.common.authorization.ConditionValues;
@@ -178,6 +180,7 @@ public final class RestRequest {
     var caller = requireNonNull(principal);
     var session =
         caller.credentialId().startsWith(Principal.PASSWORD_ID_PREFIX)
+                || (context != null && caller.credentialId().startsWith(Principal.EXTERNAL_NAME_PREFIX))
             ? SessionCredentials.read(http())
             : null;
     return new Creator(
@@ -228,6 +231,13 @@ public final class RestRequest {
   }
 
   /// Returns the raw body.
+  /// Returns ` NAME=VALUE` for each field of the validated body, with the values in JSON.
+  public String describeBody() {
+    return body.stream()
+        .map(field -> " " + field.getKey() + "=" + Json.encode(field.getValue()))
+        .collect(Collectors.joining());
+  }
+
   public Buffer bytes() {
     return bytes(requireNonNull(context));
   }

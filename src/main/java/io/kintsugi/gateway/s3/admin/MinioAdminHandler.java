@@ -188,8 +188,10 @@ public final class MinioAdminHandler {
               () -> route.handler().apply(call).map(Optional::ofNullable);
           return route.method().equals("GET")
               ? work.get()
-              : audit.recordEach(
-                  caller, exchange.client(), route.auditActions(call), () -> targetOf(call), work);
+              : route
+                  .findAuditActions(env.bus(), call)
+                  .compose(actions ->
+                      audit.recordEach(caller, exchange.client(), actions, () -> targetOf(call), work));
         })
         .compose(result ->
             result.isEmpty()

@@ -2,6 +2,10 @@ package io.kintsugi.gateway.s3.admin;
 
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.contract.access.AccessSyntax;
+import io.kintsugi.contract.access.AccessContract.ListUsers;
+import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.core.bus.MessageBus;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.contract.access.AccessContract.Creator;
@@ -29,6 +33,8 @@ record MinioAdminRoute(
     Function<Call, Future<?>> handler) {
   /// The detail of a failure that holds MinIO's code for it, on which clients branch.
   static final String CODE = "minio_code";
+
+  private static final String SET_SECRET = "setUserSecret";
 
   /// A request of the administrator.
   ///
@@ -74,8 +80,26 @@ record MinioAdminRoute(
     }
   }
 
-  /// Names what a call does for the audit log, where that depends on its parameters.
-  List<String> auditActions(Call call) {
+  /// Names what a call does for the audit log. Adding a user that exists sets its secret and state.
+  Future<List<String>> findAuditActions(MessageBus bus, Call call) {
+    if (!name.equals("add-user")) {
+      return Future.succeededFuture(auditActions(call));
+    }
+    var disabled = toDisabled(call.json().path("status").asText("enabled"));
+    var wanted = new ListUsers(List.of(AccessSyntax.toUserName(call.param("accessKey"))));
+    return bus.request(AccessContract.LIST_USERS, wanted)
+        .map(found -> {
+          if (found.users().isEmpty()) {
+            return List.of(action);
+          }
+          return disabled == null || disabled == found.users().getFirst().identity().disabled()
+              ? List.of(SET_SECRET)
+              : List.of(SET_SECRET, disabled ? "disableUser" : "enableUser");
+        })
+        .otherwise(List.of(action));
+  }
+
+  private List<String> auditActions(Call call) {
     return switch (name) {
       case "set-user-status", "set-group-status" ->
           IdentityAuditActions.of(action, toDisabled(call.param("status")), false);
