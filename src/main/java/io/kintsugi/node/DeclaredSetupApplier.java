@@ -1,9 +1,9 @@
 package io.kintsugi.node;
 
-import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.common.config.DeclaredSetup;
 import io.kintsugi.common.config.DeclaredSetup.DeclaredBucket;
 import io.kintsugi.common.config.StartupException;
+import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.AuditEntry;
 import io.kintsugi.contract.access.IdentityContract;

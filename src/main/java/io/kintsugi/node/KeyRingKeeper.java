@@ -92,8 +92,7 @@ final class KeyRingKeeper {
   private List<ClusterKey> otherKeys() {
     var stored = config.dataDir().resolve("cluster.key");
     return Stream.concat(
-            Stream.ofNullable(config.secrets().clusterKey()),
-            keyFiles.find(stored).stream())
+            Stream.ofNullable(config.secrets().clusterKey()), keyFiles.find(stored).stream())
         .distinct()
         .toList();
   }
@@ -290,9 +289,7 @@ final class KeyRingKeeper {
     var newest = keys.findClusterKey(ring.keyIds().getLast());
     boolean isConfigured = Objects.equals(newest, keyFiles.read(config.clusterKeyFile()));
     var unsaved =
-        isConfigured || Objects.equals(newest, keyFiles.find(ownFile).orElse(null))
-            ? null
-            : newest;
+        isConfigured || Objects.equals(newest, keyFiles.find(ownFile).orElse(null)) ? null : newest;
     if (unsaved != null && !keyFiles.holds(config.newClusterKeyFile(), unsaved)) {
       keyFiles.write(config.newClusterKeyFile(), unsaved);
     }

@@ -376,7 +376,7 @@ public final class KintsugiNode {
         }
         if (entry.name().equals("catalog")) {
           serverFiles.protectKeys().run();
-      membership.register(vertx, KintsugiNode::exit);
+          membership.register(vertx, KintsugiNode::exit);
           keyRing().syncSoon();
         }
       }

@@ -329,7 +329,8 @@ class MinioInvocationIT {
     assertThat(key).matches("\\p{XDigit}{64}");
     var digest = Digests.sha256Hex(ROOT + ":" + secretOf(ROOT));
     var search =
-        "grep -rlF -e %s -e %s -e %s lost data2 data3 || true".formatted(key, secretOf(ROOT), digest);
+        "grep -rlF -e %s -e %s -e %s lost data2 data3 || true"
+            .formatted(key, secretOf(ROOT), digest);
     assertThat(shell(search)).isEmpty();
     assertThat(extract(Map.of()).err()).contains("encrypted with the root password");
 

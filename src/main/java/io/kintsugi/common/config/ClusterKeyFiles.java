@@ -1,6 +1,5 @@
 package io.kintsugi.common.config;
 
-import org.jspecify.annotations.Nullable;
 import io.kintsugi.common.filesystem.MountCheck;
 import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.WrappedClusterKey;
@@ -8,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /// Reads and writes the files in which a node has a cluster key. On a volume of `kintsugi server`,
 /// they are [wrapped][WrappedClusterKey] with the root password. All methods block.
@@ -59,7 +59,8 @@ public record ClusterKeyFiles(RootPasswords passwords) {
   /// @param file one in the data directory
   public void write(Path file, ClusterKey key) {
     var store = file.toAbsolutePath().resolve("../..").normalize();
-    boolean wraps = store.endsWith(MountCheck.SERVER_STORE) && !passwords.equals(RootPasswords.NONE);
+    boolean wraps =
+        store.endsWith(MountCheck.SERVER_STORE) && !passwords.equals(RootPasswords.NONE);
     SecretFile.write(file, (wraps ? passwords.wrap(key).encode() : key.revealHex()) + "\n");
   }
 }

@@ -1,6 +1,5 @@
 package io.kintsugi.common.config;
 
-import java.util.concurrent.ConcurrentHashMap;
 import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.WrappedClusterKey;
 import io.kintsugi.core.format.WrappedClusterKey.Derivation;
@@ -12,6 +11,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /// The root password of `kintsugi server`, which wraps the copies of the cluster key, and earlier

@@ -1,8 +1,8 @@
 package io.kintsugi.common.config;
 
-import io.kintsugi.core.format.WrappedClusterKey;
 import io.kintsugi.core.Secret;
 import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.WrappedClusterKey;
 import java.nio.file.Path;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;

@@ -191,9 +191,20 @@ public final class IdentityContract {
       @Nullable Boolean disabled,
       @Nullable List<Permission> permissions,
       NameChanges policies,
-      NameChanges members) {
+      NameChanges members,
+      @Nullable Creator caller) {
     public ChangeGroup {
       permissions = permissions == null ? null : List.copyOf(permissions);
+    }
+
+    /// Without a caller, those who become administrators cannot end retention.
+    public ChangeGroup(
+        String name,
+        @Nullable Boolean disabled,
+        @Nullable List<Permission> permissions,
+        NameChanges policies,
+        NameChanges members) {
+      this(name, disabled, permissions, policies, members, null);
     }
   }
 
@@ -217,9 +228,20 @@ public final class IdentityContract {
       @Nullable Boolean disabled,
       NameChanges policies,
       NameChanges groups,
-      @Nullable List<Permission> permissions) {
+      @Nullable List<Permission> permissions,
+      @Nullable Creator caller) {
     public ChangeUser {
       permissions = permissions == null ? null : List.copyOf(permissions);
+    }
+
+    /// Without a caller, a user who becomes an administrator cannot end retention.
+    public ChangeUser(
+        String name,
+        @Nullable Boolean disabled,
+        NameChanges policies,
+        NameChanges groups,
+        @Nullable List<Permission> permissions) {
+      this(name, disabled, policies, groups, permissions, null);
     }
 
     public ChangeUser(

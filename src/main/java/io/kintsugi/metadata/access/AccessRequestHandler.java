@@ -58,9 +58,9 @@ record AccessRequestHandler(
                     "Cannot create the key: its access key is in use. Remove that key first.")));
   }
 
-  Future<User> changeUser(ChangeUser request) {
+  Future<User> changeUser(ChangeUser request, PromotionRecorder promotions) {
     return identities
-        .changeUser(request)
+        .changeUser(request, promotions)
         .compose(this::announceChange)
         .compose(_ -> users.get(request.name()));
   }

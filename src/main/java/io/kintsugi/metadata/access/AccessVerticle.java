@@ -219,7 +219,8 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
           bus.handle(
               IdentityContract.DECLARE_USERS.at(env.node()),
               request -> declare(request, declared, journal, index, env));
-          handleIdentities(bus, journal, handler, identities, keyWriter);
+          handleIdentities(
+              bus, journal, handler, identities, keyWriter, new PromotionRecorder(provenance));
           var shared = new SharedIdentityRepository(env, issuer, lineage);
           new SiteAccessHandler(env, db, issuer, shared, new KeyedSerialExecutor())
               .register(journal, handler, index);
@@ -318,21 +319,26 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
       JournaledWriter journal,
       AccessRequestHandler handler,
       IdentityRepository identities,
-      KeyWriter keyWriter) {
+      KeyWriter keyWriter,
+      PromotionRecorder promotions) {
     bus.handle(IdentityContract.GET_ACCESS_POLICY, identities::getPolicy);
     bus.handle(IdentityContract.LIST_ACCESS_POLICIES, _ -> identities.listPolicies());
     bus.handle(IdentityContract.LIST_GROUPS, _ -> identities.listGroups());
     bus.handle(IdentityContract.REMOVE_ACCESS_POLICY, journal.journaled(identities::removePolicy));
-    bus.handle(IdentityContract.CHANGE_USER, journal.journaled(handler::changeUser));
+    bus.handle(
+        IdentityContract.CHANGE_USER,
+        journal.journaled(request -> handler.changeUser(request, promotions)));
     bus.handle(
         IdentityContract.PUT_ACCESS_POLICY,
         journal.journaled(handler.announced(identities::putPolicy)));
     bus.handle(
         IdentityContract.CREATE_GROUP,
-        journal.journaled(handler.announced(identities::createGroup)));
+        journal.journaled(
+            handler.announced(request -> identities.createGroup(request, promotions))));
     bus.handle(
         IdentityContract.CHANGE_GROUP,
-        journal.journaled(handler.announced(identities::changeGroup)));
+        journal.journaled(
+            handler.announced(request -> identities.changeGroup(request, promotions))));
     var oidc = settings().oidc();
     var mappedGroups = oidc == null ? List.<String>of() : List.copyOf(oidc.groups().values());
     bus.handle(

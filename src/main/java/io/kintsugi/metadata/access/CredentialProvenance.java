@@ -40,6 +40,14 @@ final class CredentialProvenance {
         FROM credential c WHERE id = $1 AND kind = 'token'
       """;
 
+  private static final String SELECT_MARKS =
+      """
+      SELECT 1 FROM app_user WHERE name = $1 AND dependent_admin
+      UNION ALL
+      SELECT 1 FROM identity_group WHERE dependent_admin AND 'admin' = ANY (permissions) AND NOT disabled
+         AND (name = ANY (ARRAY(SELECT unnest(groups) FROM identity_user WHERE name = $1) || $2::text[]) OR $3)
+      """;
+
   private static final String MARK_EARLIER =
       """
       WITH tokens AS (
@@ -101,6 +109,10 @@ final class CredentialProvenance {
     return isIndependent(db::query, caller);
   }
 
+  Future<Boolean> isIndependent(IdentityTransaction tx, Creator caller) {
+    return isIndependent(tx::query, caller);
+  }
+
   /// Returns the chain of a new token or password, with the verdict on its creator.
   Future<List<String>> mark(IdentityTransaction tx, Creator creator, List<String> chain) {
     return isIndependent(tx::query, creator)
@@ -136,6 +148,32 @@ final class CredentialProvenance {
   }
 
   private Future<Boolean> isIndependent(Queries queries, Creator caller) {
+    return isCredentialIndependent(queries, caller)
+        .compose(independent ->
+            independent ? hasIndependentRights(queries, caller) : Future.succeededFuture(false));
+  }
+
+  /// Returns false if the caller or one of its groups has a [mark][PromotionRecorder]. Only its
+  /// session tells the groups of an external identity.
+  Future<Boolean> hasIndependentRights(Queries queries, Creator caller) {
+    if (caller.user().equals(Principal.ADMIN_USER)) {
+      return Future.succeededFuture(true);
+    }
+    var session = caller.session();
+    boolean external = caller.credentialId().startsWith(Principal.EXTERNAL_NAME_PREFIX);
+    var subject = external && session != null ? sessions.open(session).subject() : null;
+    var identity = subject == null ? null : subject.identity();
+    var groups = identity == null ? List.<String>of() : identity.groups();
+    return queries
+        .query(
+            SELECT_MARKS,
+            caller.user(),
+            IdentityTransaction.toArray(groups),
+            external && identity == null)
+        .map(rows -> rows.size() == 0);
+  }
+
+  private Future<Boolean> isCredentialIndependent(Queries queries, Creator caller) {
     var id = caller.credentialId();
     var digests = configured.get(id);
     if (digests != null) {

@@ -254,7 +254,7 @@ record IdentityRepository(FeatureDatabase db, SiteReachResolver reach) {
     return BuiltInPolicies.DOCUMENTS.keySet().toArray(String[]::new);
   }
 
-  Future<Group> createGroup(ChangeGroup request) {
+  Future<Group> createGroup(ChangeGroup request, PromotionRecorder promotions) {
     var name = AccessValidator.requireGroupOrPolicyName("name", request.name());
     return IdentityTransaction.run(
         db,
@@ -264,15 +264,21 @@ record IdentityRepository(FeatureDatabase db, SiteReachResolver reach) {
                   if (rows.size() > 0) {
                     throw KintsugiException.conflict("Group " + name + " already exists");
                   }
-                  return change(
-                      tx, new Group(name, false, List.of(), List.of(), List.of()), request);
+                  var empty = new Group(name, false, List.of(), List.of(), List.of());
+                  return promotions.record(
+                      tx, request.caller(), null, () -> change(tx, empty, request));
                 }));
   }
 
-  Future<Group> changeGroup(ChangeGroup request) {
+  Future<Group> changeGroup(ChangeGroup request, PromotionRecorder promotions) {
     var name = AccessValidator.requireGroupOrPolicyName("name", request.name());
     return IdentityTransaction.run(
-        db, tx -> getGroup(tx, name).compose(group -> change(tx, group, request)));
+        db,
+        tx ->
+            getGroup(tx, name)
+                .compose(group ->
+                    promotions.record(
+                        tx, request.caller(), null, () -> change(tx, group, request))));
   }
 
   private static Future<Group> change(IdentityTransaction tx, Group group, ChangeGroup request) {
@@ -361,8 +367,11 @@ record IdentityRepository(FeatureDatabase db, SiteReachResolver reach) {
         });
   }
 
-  Future<UserIdentity> changeUser(ChangeUser request) {
-    return IdentityTransaction.run(db, tx -> changeUser(tx, request));
+  Future<UserIdentity> changeUser(ChangeUser request, PromotionRecorder promotions) {
+    var name = request.name();
+    AccessValidator.requireUserName("user", name);
+    return IdentityTransaction.run(
+        db, tx -> promotions.record(tx, request.caller(), name, () -> changeUser(tx, request)));
   }
 
   /// Keys belong to the built-in user by default, and would all gain what is attached to it.

@@ -198,7 +198,13 @@ final class KeyWriter {
                     found.isEmpty()
                         ? add(tx, key, request)
                         : setSecret(tx, found.get(), key, request))
-                .compose(_ -> IdentityRepository.changeUser(tx, state)));
+                .compose(_ ->
+                    new PromotionRecorder(lineage.provenance())
+                        .record(
+                            tx,
+                            request.creator(),
+                            name,
+                            () -> IdentityRepository.changeUser(tx, state))));
   }
 
   private Future<Void> setSecret(

@@ -1,6 +1,5 @@
 package io.kintsugi.tool.recover;
 
-import io.kintsugi.core.format.WrappedClusterKey;
 import io.kintsugi.common.config.CommandText;
 import io.kintsugi.common.config.NodeConfig;
 import io.kintsugi.common.config.RecoverOptions;
@@ -13,6 +12,7 @@ import io.kintsugi.contract.metadata.JournalContract.StartRebuild;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.core.format.WrappedClusterKey;
 import io.kintsugi.node.cluster.StoreGuard;
 import io.kintsugi.tool.recover.DiskSurvey.Disk;
 import java.nio.file.Files;

@@ -1,7 +1,5 @@
 package io.kintsugi.tool.recover;
 
-import org.slf4j.LoggerFactory;
-import org.slf4j.Logger;
 import io.kintsugi.common.config.RootPasswords;
 import io.kintsugi.common.config.StartupException;
 import io.kintsugi.core.format.ClusterKey;
@@ -23,6 +21,8 @@ import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// What the volumes of `kintsugi server` are used for. All methods block.
 ///

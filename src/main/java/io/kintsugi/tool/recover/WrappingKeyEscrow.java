@@ -55,7 +55,10 @@ record WrappingKeyEscrow(List<ServerVolume> volumes, RootPasswords passwords) {
           Files.deleteIfExists(volume.store().resolve(ESCROW_FILE));
         }
       } catch (IOException e) {
-        LOG.warn("Cannot store an escrow secret directory={} cause=\"{}\"", volume.store(), e.toString());
+        LOG.warn(
+            "Cannot store an escrow secret directory={} cause=\"{}\"",
+            volume.store(),
+            e.toString());
       }
     }
     if (!lines.isEmpty()) {

@@ -120,6 +120,7 @@ class RestAccessControlTest extends RestFixture {
           retaining | POST   | /api/v1/replication/stop                         |
           retaining | POST   | /admin/policy/retention/clock/confirm            |
           retaining | POST   | /admin/restore                                   | {}
+          always    | POST   | /admin/restore?accept_risk=wider-access          | {}
           retaining | POST   | /api/v1/gc/run                                   | {"release_orphans":true}
           retaining | PUT    | /api/v1/buckets/b-1                              | {"layout":{"k":1,"m":0},"confirm_lower_protection":true}
           retaining | PUT    | /api/v1/buckets/b-1                              | {"layout":"auto","confirm_lower_protection":true}

@@ -537,6 +537,57 @@ class AccessVerticleIT {
   }
 
   @Test
+  void administratorWhomADependentCallerHasMadeIsNotIndependent() {
+    var operator = new Creator("admin", "configured", null);
+    var thief = new Creator("admin", "root", null);
+    var admin = List.of(Permission.ADMIN);
+    var none = NameChanges.NONE;
+    createUser("direct");
+    createUser("member");
+    createUser("insider");
+    createUser("disabled", Permission.ADMIN);
+    createUser("honest", Permission.ADMIN);
+    createUser("promoted");
+    var insider = NameChanges.adding(List.of("insider"));
+    client.request(
+        IdentityContract.CREATE_GROUP,
+        new ChangeGroup("team", null, null, none, insider, operator));
+    client.request(
+        IdentityContract.CREATE_GROUP, new ChangeGroup("ops", null, admin, none, none, operator));
+    var names = List.of("direct", "member", "insider", "disabled", "honest", "promoted");
+    names.forEach(name -> setPassword(name, "password-of-" + name, operator));
+    var ops = NameChanges.adding(List.of("ops"));
+    var readonly = NameChanges.adding(List.of("readonly"));
+
+    for (var change :
+        List.of(
+            new ChangeUser("direct", null, none, none, admin, thief),
+            new ChangeUser("member", null, none, ops, null, thief),
+            new ChangeUser("disabled", true, none, none, null, operator),
+            new ChangeUser("disabled", false, none, none, null, thief),
+            new ChangeUser("honest", false, readonly, none, admin, thief),
+            new ChangeUser("promoted", null, none, ops, null, operator))) {
+      client.request(IdentityContract.CHANGE_USER, change);
+    }
+    client.request(
+        IdentityContract.CHANGE_GROUP, new ChangeGroup("team", null, admin, none, none, thief));
+
+    assertThat(names)
+        .filteredOn(name -> isIndependent(signIn(name, "password-of-" + name)))
+        .containsExactly("honest", "promoted");
+    assertThat(isIndependent(new Creator("oidc:eve", "oidc:eve", null))).isFalse();
+    var accomplice = signIn("direct", "password-of-direct");
+    var token = new Creator("direct", createWith(accomplice, TOKEN), null);
+    client.request(
+        IdentityContract.CHANGE_USER,
+        new ChangeUser("direct", null, none, none, List.of(), operator));
+    client.request(
+        IdentityContract.CHANGE_USER, new ChangeUser("direct", null, none, none, admin, operator));
+    assertThat(isIndependent(accomplice)).isTrue();
+    assertThat(isIndependent(token)).isFalse();
+  }
+
+  @Test
   void passwordOrTokenWithTheValueOfAnS3SecretIsNotIndependent() {
     var operator = new Creator("admin", "configured", null);
     putUser("app", "the-same-value");

@@ -192,7 +192,8 @@ class VolumeLayoutTest {
     passwords = new RootPasswords(List.of("third"), 10);
     passwords.addKnownKey(oldKey);
     VolumeLayout.plan(List.of(work.resolve("a")), oldKey, passwords).protectKeys(passwords);
-    assertThat(startWith("third", "a").home().dataDirKeys(passwords).read()).containsExactly(oldKey);
+    assertThat(startWith("third", "a").home().dataDirKeys(passwords).read())
+        .containsExactly(oldKey);
   }
 
   @Test

@@ -2,8 +2,6 @@ package io.kintsugi.gateway.rest.support;
 
 import static java.util.Objects.requireNonNull;
 
-import java.util.stream.Collectors;
-import io.vertx.core.json.Json;
 import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.common.authorization.BucketAccess;
 import io.kintsugi.common.authorization.ConditionValues;
@@ -29,6 +27,7 @@ import io.vertx.core.MultiMap;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
+import io.vertx.core.json.Json;
 import io.vertx.core.json.JsonObject;
 import io.vertx.core.streams.ReadStream;
 import io.vertx.ext.web.RoutingContext;
@@ -36,6 +35,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -180,7 +180,8 @@ public final class RestRequest {
     var caller = requireNonNull(principal);
     var session =
         caller.credentialId().startsWith(Principal.PASSWORD_ID_PREFIX)
-                || (context != null && caller.credentialId().startsWith(Principal.EXTERNAL_NAME_PREFIX))
+                || (context != null
+                    && caller.credentialId().startsWith(Principal.EXTERNAL_NAME_PREFIX))
             ? SessionCredentials.read(http())
             : null;
     return new Creator(
@@ -230,8 +231,8 @@ public final class RestRequest {
     return JsonFieldReader.read(body, reader);
   }
 
-  /// Returns the raw body.
-  /// Returns ` NAME=VALUE` for each field of the validated body, with the values in JSON.
+  /// Returns the raw body. Returns ` NAME=VALUE` for each field of the validated body, with the
+  /// values in JSON.
   public String describeBody() {
     return body.stream()
         .map(field -> " " + field.getKey() + "=" + Json.encode(field.getValue()))

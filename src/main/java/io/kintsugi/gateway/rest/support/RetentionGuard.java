@@ -56,7 +56,8 @@ public record RetentionGuard(MessageBus bus) {
                 ? Optional.empty()
                 : Optional.of(
                     ("This can end soft delete or a lock early, so it needs a credential that the"
-                            + " secret of an S3 key cannot obtain, and yours may come from one."
+                            + " secret of an S3 key cannot obtain, and yours, or your right to"
+                            + " administer, may come from one."
                             + " On the host or in the container of node %s, run: %s"
                             + " and use the token that it prints as KINTSUGI_TOKEN, or to sign in"
                             + " to that node's dashboard.")
@@ -84,7 +85,7 @@ public record RetentionGuard(MessageBus bus) {
           "stopReplication",
           "confirmDate" ->
           Effect.INDIRECT;
-      case "restoreBackup" -> indirectIf(!request.query(query -> query.isSet("dry_run")));
+      case "restoreBackup" -> effectOfRestore(request);
       case "runGc" ->
           indirectIf(
               request.body(
@@ -96,6 +97,14 @@ public record RetentionGuard(MessageBus bus) {
                   || request.body(body -> body.isSet("confirm_lower_protection")));
       default -> indirectIf(acceptsDestructiveRisk(request));
     };
+  }
+
+  /// Wider access can bring back a former administrator, who would outlast the call.
+  private static Effect effectOfRestore(RestRequest request) {
+    if (request.query(query -> query.isSet("dry_run"))) {
+      return Effect.NONE;
+    }
+    return request.acceptedRisks().contains(Risk.WIDER_ACCESS) ? Effect.DIRECT : Effect.INDIRECT;
   }
 
   private static boolean acceptsDestructiveRisk(RestRequest request) {

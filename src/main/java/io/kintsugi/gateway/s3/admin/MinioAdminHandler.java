@@ -191,7 +191,8 @@ public final class MinioAdminHandler {
               : route
                   .findAuditActions(env.bus(), call)
                   .compose(actions ->
-                      audit.recordEach(caller, exchange.client(), actions, () -> targetOf(call), work));
+                      audit.recordEach(
+                          caller, exchange.client(), actions, () -> targetOf(call), work));
         })
         .compose(result ->
             result.isEmpty()

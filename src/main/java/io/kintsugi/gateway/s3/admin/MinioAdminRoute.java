@@ -2,16 +2,16 @@ package io.kintsugi.gateway.s3.admin;
 
 import static java.util.Objects.requireNonNullElse;
 
-import io.kintsugi.contract.access.AccessSyntax;
-import io.kintsugi.contract.access.AccessContract.ListUsers;
-import io.kintsugi.contract.access.AccessContract;
-import io.kintsugi.core.bus.MessageBus;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.Creator;
+import io.kintsugi.contract.access.AccessContract.ListUsers;
+import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.StorableText;
+import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.gateway.s3.protocol.S3RequestHead;
 import io.kintsugi.gateway.web.auth.IdentityAuditActions;
 import io.vertx.core.Future;

@@ -166,11 +166,14 @@ public final class AccessResource {
                 body.flag("disabled"),
                 readChanges(body, "policies"),
                 readChanges(body, "groups"),
-                body.has("permissions") ? readPermissions(body) : null));
+                body.has("permissions") ? readPermissions(body) : null,
+                request.creator()));
     var quota = request.body(body -> readQuota(name, body));
     var changed =
         isExternal(name)
-                && change.equals(new ChangeUser(name, null, NameChanges.NONE, NameChanges.NONE))
+                && change.equals(
+                    new ChangeUser(
+                        name, null, NameChanges.NONE, NameChanges.NONE, null, change.caller()))
             ? Future.succeededFuture(JsonObject.of("name", name))
             : env.bus().request(IdentityContract.CHANGE_USER, change).map(this::user);
     return changed

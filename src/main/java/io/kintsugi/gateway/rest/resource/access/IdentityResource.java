@@ -59,7 +59,8 @@ public record IdentityResource(MessageBus bus) {
                 false,
                 AccessResource.readPermissions(body),
                 NameChanges.adding(body.textsOrEmpty("policies")),
-                NameChanges.adding(body.textsOrEmpty("members"))));
+                NameChanges.adding(body.textsOrEmpty("members")),
+                request.creator()));
     return bus.request(IdentityContract.CREATE_GROUP, create)
         .map(group -> RestResponse.created(group(group)));
   }
@@ -72,7 +73,8 @@ public record IdentityResource(MessageBus bus) {
                 body.flag("disabled"),
                 body.has("permissions") ? AccessResource.readPermissions(body) : null,
                 AccessResource.readChanges(body, "policies"),
-                AccessResource.readChanges(body, "members")));
+                AccessResource.readChanges(body, "members"),
+                request.creator()));
     return bus.request(IdentityContract.CHANGE_GROUP, change)
         .map(group -> RestResponse.data(group(group)));
   }
