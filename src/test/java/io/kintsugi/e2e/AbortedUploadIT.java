@@ -126,6 +126,7 @@ class AbortedUploadIT {
 
   @Test
   @DisplayName("F2: stalled clients get RequestTimeout and leak nothing")
+  @Tag("long")
   void stalledClientsLeakNothing() throws Exception {
     var before = rowCounts();
     List<String> responses =

@@ -9,7 +9,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.EnumSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
 import java.util.stream.LongStream;
@@ -21,13 +23,30 @@ import org.junit.jupiter.params.provider.MethodSource;
 /// Tests on real nodes that only a grant widens access, and that no revoked credential returns.
 ///
 /// Each seed runs every [AccessOperation] once, in a random [AccessWorld] of its own, and compares
-/// the [AccessMatrix] before and after it. Needs `minio` and MinIO's `mc` on the PATH.
+/// the [AccessMatrix] before and after it. The [#LONG_OPERATIONS] run only if they are named, or
+/// with `-Dkintsugi.long=true`. Needs `minio` and MinIO's `mc` on the PATH.
 @ExtendWith(NodeLogs.class)
 class AccessInvariantIT {
   private static final long FIRST_SEED = Long.getLong("kintsugi.access.seed", 1);
   private static final int ROUNDS = Integer.getInteger("kintsugi.rounds", 1);
   private static final String OPERATIONS = System.getProperty("kintsugi.access.operations", "");
+  private static final boolean LONG = Boolean.getBoolean("kintsugi.long");
   private static final int SHOWN_VIOLATIONS = 8;
+
+  /// Those that need a second site, and variants of operations that always run.
+  private static final Set<AccessOperation> LONG_OPERATIONS =
+      EnumSet.of(
+          AccessOperation.REPLICATE,
+          AccessOperation.CHANGE_USER_ON_PRIMARY,
+          AccessOperation.REUSE_BUCKET_NAME_ON_PRIMARY,
+          AccessOperation.SWITCH_SITES,
+          AccessOperation.REUSE_BUCKET_NAME_WHILE_REPLICA_IS_AWAY,
+          AccessOperation.REJOIN,
+          AccessOperation.COPY_TO_ANOTHER_KEY,
+          AccessOperation.RESTORE_BUCKET_UNDER_ANOTHER_NAME,
+          AccessOperation.BLOCK_PUBLIC_ACCESS,
+          AccessOperation.REUSE_GROUP_AND_POLICY_NAMES,
+          AccessOperation.RELOAD);
 
   /// More would overload a small machine, and time out the tests that run beside this one.
   private static final int PARALLEL_OPERATIONS = 2;
@@ -40,7 +59,7 @@ class AccessInvariantIT {
 
   @ParameterizedTest(name = "seed {0}")
   @MethodSource("seeds")
-  void nobodyGainsAccessWithoutAGrant(long seed, @TempDir Path directory) throws Exception {
+  void accessWidensOnlyThroughAGrant(long seed, @TempDir Path directory) throws Exception {
     int onNode = runAll(seed, directory.resolve("node"), false);
     int onSites = runAll(seed, directory.resolve("sites"), true);
     assertThat(onNode + onSites).isEqualTo(selectedOperations().size());
@@ -72,7 +91,9 @@ class AccessInvariantIT {
 
   private static List<AccessOperation> selectedOperations() {
     return OPERATIONS.isEmpty()
-        ? List.of(AccessOperation.values())
+        ? Arrays.stream(AccessOperation.values())
+            .filter(operation -> LONG || !LONG_OPERATIONS.contains(operation))
+            .toList()
         : Arrays.stream(OPERATIONS.split(",", -1)).map(AccessOperation::valueOf).toList();
   }
 

@@ -1,6 +1,6 @@
 package io.kintsugi.e2e;
 
-/// The operations that are not grants, and so must let nobody gain anything.
+/// The operations that are not grants, and so must not widen any access.
 ///
 /// To add one, write a method that populates the world, records access, runs the operation, asserts
 /// that it has happened, and checks access. [ObjectAccessSteps#restoreObjects] is a short example.

@@ -48,7 +48,7 @@ final class AccessTrial {
     return server;
   }
 
-  /// Records the rights that nobody may exceed from now on.
+  /// Records the current rights as the limit for later checks.
   AccessMatrix recordAccess(AccessServer server) throws Exception {
     Thread.sleep(PROPAGATION);
     var matrix = AccessMatrix.measure(server, world, List.of());

@@ -281,7 +281,8 @@ class AdministrationDashboardIT extends DashboardFixture {
             .getString("token");
     var sources = "/api/v1/import-sources/buckets";
     var source =
-        JsonObject.of("endpoint", node.s3Url(), "access_key", "nobody", "secret_key", "x").encode();
+        JsonObject.of("endpoint", node.s3Url(), "access_key", "unknown", "secret_key", "x")
+            .encode();
     assertThat(call(viewer, "POST", sources, source).status()).isEqualTo(403);
     assertThat(call(adminToken, "POST", sources, source).status()).isEqualTo(400);
     assertThat(call(adminToken, "PATCH", "/api/v1/users/admin", "{\"permissions\": []}").status())

@@ -10,6 +10,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -17,6 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// The small version of [AgedStoreScenario]. It compares what a node holds and reads on two stores,
 /// of which one has ten times the objects, parts, versions and days.
 @ExtendWith(NodeLogs.class)
+@Tag("long")
 class AgedStoreIT {
   private static final StoreShape SMALL = new StoreShape(1_000, 2, 50, 3, 200, 2);
   private static final StoreShape LARGE = new StoreShape(10_000, 2, 500, 3, 2_000, 20);

@@ -9,6 +9,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -112,6 +113,7 @@ class BackfillIT {
 
   @Test
   @DisplayName("Shards of an out origin are rebuilt even if it can still read them")
+  @Tag("long")
   void backfillsUnhealthyOriginThatStillReads() throws Exception {
     var rest = node.rest();
     var health = "/api/v1/origins/disk-3/health";

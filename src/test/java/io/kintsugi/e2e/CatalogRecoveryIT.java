@@ -160,6 +160,7 @@ class CatalogRecoveryIT {
 
   /// A crash just before the commit leaves what a database leaves that has lost the commit.
   @Test
+  @Tag("long")
   void importsWriteWithItsTrailingChecksumIfTheDatabaseMayHaveLostItsCommit() throws Exception {
     var bodies = List.of(NodeS3Client.randomBytes(1, 900_000), NodeS3Client.randomBytes(2, 1000));
     try (var node = RunningNode.start(data, "--origins", "3")) {

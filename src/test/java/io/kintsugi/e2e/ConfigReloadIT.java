@@ -131,6 +131,7 @@ class ConfigReloadIT {
   }
 
   @Test
+  @Tag("long")
   void deletedOriginsAreDownWhileTheyAreInUse() throws Exception {
     Files.createDirectories(directory.resolve("f1"));
     Files.createDirectories(directory.resolve("f2"));

@@ -447,8 +447,8 @@ class DashboardIT extends DashboardFixture {
             .executeScript("return JSON.parse(localStorage.session)[arguments[0]]", name));
   }
 
-  /// The page asks the S3 gateway to echo its cookies, and whoever receives them tries to create a
-  /// token. It also calls, frames and opens the dashboard, and tries to replace its cookie.
+  /// The page asks the S3 gateway to echo its cookies, and their recipient tries to create a token.
+  /// It also calls, frames and opens the dashboard, and tries to replace its cookie.
   @Test
   void tenantPageOnS3PortCannotTakeTheSession() throws Exception {
     admin("POST", "/api/v1/users", "{\"name\": \"mallory\"}");

@@ -20,6 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// A node replaces its embedded database and rebuilds the catalog without the operator.
 @ExtendWith(NodeLogs.class)
+@Tag("long")
 class DatabaseRepairIT {
   private static final byte[] BODY = NodeS3Client.randomBytes(1, 1_000);
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
@@ -67,7 +68,6 @@ class DatabaseRepairIT {
   }
 
   @Test
-  @Tag("long")
   void rebuildsMissingAndOutdatedDatabaseAndOnRequest(@TempDir Path copy) throws Exception {
     try (var node = RunningNode.start(data)) {
       store(node);
@@ -97,7 +97,6 @@ class DatabaseRepairIT {
   }
 
   @Test
-  @Tag("long")
   void keepsDamagedDatabaseUntilTheOriginsReturn(@TempDir Path away) throws Exception {
     try (var node = RunningNode.start(data)) {
       store(node);
@@ -122,7 +121,6 @@ class DatabaseRepairIT {
   }
 
   @Test
-  @Tag("long")
   void continuesAfterCrashAtEveryStep() throws Exception {
     try (var node = RunningNode.start(data)) {
       store(node);
@@ -155,7 +153,6 @@ class DatabaseRepairIT {
   }
 
   @Test
-  @Tag("long")
   void waitsForTheOperatorAtTheLimitAndAtGap(@TempDir Path away) throws Exception {
     try (var node = RunningNode.start(data)) {
       store(node);
@@ -194,7 +191,6 @@ class DatabaseRepairIT {
   }
 
   @Test
-  @Tag("long")
   void replacesDatabaseOfOlderMajorVersion() throws Exception {
     try (var node = RunningNode.start(data)) {
       store(node);

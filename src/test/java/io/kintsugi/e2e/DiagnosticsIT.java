@@ -224,6 +224,7 @@ class DiagnosticsIT {
   @DisplayName(
       "G2: a shard rebuilt from a forged source replaces nothing, and the operator is informed")
   void shardThatFailsTheManifestHashIsNeverCommitted() throws Exception {
+    cli("alerts rules set DataUnrecoverable --for 0s");
     cli("buckets add forged --layout 2+1");
     // Without the read-back, only the comparison with the manifest protects the object.
     cli("policy heal --set heal_verification_required=false");

@@ -16,6 +16,7 @@ import java.util.Random;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -86,6 +87,7 @@ class FailureDomainIT {
   }
 
   @Test
+  @Tag("long")
   void dataThatWasPlacedByDirectoryIsSpreadAgain() throws Exception {
     try (var disks = SmallDisks.mount(temp.resolve("disks"), 2, DISK_BYTES)) {
       // The priority puts both copies of the mirror on the first disk.

@@ -426,7 +426,8 @@ class LoginIT {
     cli("", admin, "users", "revoke-temporary", "oidc:a%2Fb");
     awaitEnded(external);
     assertThat(client.tryKey(client.assumeRole(parent))).isEqualTo("OK");
-    for (var path : List.of("users/nobody/temporary-keys", "keys/KT1/temporary-keys", "keys/KT1")) {
+    for (var path :
+        List.of("users/unknown/temporary-keys", "keys/KT1/temporary-keys", "keys/KT1")) {
       var response =
           client.call("DELETE", "/api/v1/" + path, null, "Authorization", "Bearer " + admin);
       assertThat(response.status()).as(path).isEqualTo(404);
@@ -456,6 +457,7 @@ class LoginIT {
   }
 
   @Test
+  @Tag("long")
   void floodOfATenantIsSummarizedAndHidesNoChange() {
     client.admin("POST", "users", JsonObject.of("name", "noisy"));
     client.admin("PUT", "buckets/noisy", new JsonObject());
@@ -568,6 +570,7 @@ class LoginIT {
   }
 
   @Test
+  @Tag("long")
   void dashboardAndCliWorkUnderASubPath(@TempDir Path downloads) throws Exception {
     try (var proxy = new SubPathProxy(temp, node.httpUrl());
         var browser = new HeadlessBrowser(downloads)) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -12,6 +13,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// Runs a node that sees 16 cores, so that concurrent requests for a key meet different instances
 /// of `s3` and `object`, with their own caches and write sessions (F2).
 @ExtendWith(NodeLogs.class)
+@Tag("long")
 class ManyCoresIT {
   private static final int CORES = 16;
   private static final int CLIENT_GROUPS = CORES / 2;

@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.FutureTask;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// The calls, the identities and the accepted differences are in `s3/comparison`. To repeat a
 /// failure, run Maven with `-Dkintsugi.seed=N` for the seed that it names.
 @ExtendWith(NodeLogs.class)
+@Tag("long")
 class MinioComparisonIT {
   private static final Path RESOURCES = Path.of("src/test/resources/s3/comparison");
   private static final Path TABLE = Path.of("docs/reference/minio-differences.md");

@@ -19,6 +19,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -27,6 +28,7 @@ import software.amazon.awssdk.core.exception.SdkException;
 /// Follows `docs/how-to/move-on-one-machine.md` from a real MinIO to a node on the same port, while
 /// an application keeps writing, and prints how long that could not write.
 @ExtendWith(NodeLogs.class)
+@Tag("long")
 class MinioCutOverIT {
   private static final String PUBLIC_EXCEPT_PRIVATE =
       """
@@ -136,7 +138,7 @@ class MinioCutOverIT {
                 "user app: It does not exist here",
                 "key rooted: It does not exist here");
 
-        // A bucket that nobody writes to moves first, and its space is freed.
+        // A bucket without writers moves first, and its space is freed.
         succeed(node, "import start --users --bucket archive " + minio.url());
         assertThat(RunningMinio.cli(node, "import finish import-2").err())
             .contains("were not looked for", "--accept-risk hidden-objects");

@@ -119,6 +119,7 @@ class MountIT {
 
   @Test
   @DisplayName("B12: a read from a mounted tree continues when the preferred origin fails")
+  @Tag("long")
   void readContinuesWhenPreferredOriginFails() throws Exception {
     awaitMatchingReplicas();
     try (var bucket = MountedBucket.mount(node, TREE, "--refresh", "1s")) {

@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import org.apache.sshd.common.config.keys.KeyUtils;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -24,6 +25,7 @@ import software.amazon.awssdk.services.s3.model.S3Object;
 
 /// Adds an SFTP server and an SMB share to a running node with two disks (B1, B9).
 @ExtendWith({NodeLogs.class, SimulatedHardware.class})
+@Tag("long")
 class NetworkSharesIT {
   private static final String BUCKET = "shares";
   private static final Duration TIMEOUT = Duration.ofSeconds(60);

@@ -104,6 +104,7 @@ class OfflineIT {
 
   @Test
   @DisplayName("B7, B11: a tree can be listed and read while all origins are down")
+  @Tag("long")
   void servesCachedTreeDuringOutage(@TempDir Path directories) throws Exception {
     var nas = Files.createDirectories(directories.resolve("nas"));
     var offlineDir = directories.resolve("away");

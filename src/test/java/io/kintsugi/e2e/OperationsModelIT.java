@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -18,6 +19,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 ///
 /// A seed fixes the sequence, but not the timing of the node's background work.
 @ExtendWith(NodeLogs.class)
+@Tag("long")
 class OperationsModelIT {
   /// The default is a sequence of minimal length that rebuilds from an outdated configuration.
   private static final long FIRST_SEED = Long.getLong("kintsugi.model.first", 10);

@@ -32,6 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// recovers the origins and the TLS identity from one local disk (G1). The journal is on SFTP
 /// origins only.
 @ExtendWith({NodeLogs.class, SimulatedHardware.class})
+@Tag("long")
 class OriginRecoveryIT {
   private static final Duration TIMEOUT = Duration.ofSeconds(90);
   private static final String ORIGINS = "/api/v1/origins";
@@ -104,7 +105,6 @@ class OriginRecoveryIT {
   }
 
   @Test
-  @Tag("long")
   void rebuildOfRunningNodeRestoresOriginsAndReplacesProvisionalCertificate() throws Exception {
     try (var s3 = ExternalS3Server.startS3Proxy(Files.createDirectories(temp.resolve("s3")))) {
       createStore(

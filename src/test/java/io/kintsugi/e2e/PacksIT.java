@@ -17,6 +17,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -163,6 +164,7 @@ class PacksIT {
 
   @Test
   @Order(3)
+  @Tag("long")
   void healsTruncatedPack() throws Exception {
     setAutoHeal(false);
     var pack = packs().getLast();

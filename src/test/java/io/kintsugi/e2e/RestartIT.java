@@ -22,6 +22,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -103,6 +104,7 @@ class RestartIT {
   @Test
   @DisplayName(
       "A1: a stopped system serves data, stays stopped across a restart and heals once started")
+  @Tag("long")
   void stopSuspendsScansAndHealsUntilStart() throws Exception {
     var body = NodeS3Client.randomBytes(2, 1_000_000);
     assertThat(node.rest().post("/admin/system/stop", "").path("status").asText())

@@ -308,6 +308,7 @@ class RetentionIT {
   }
 
   @Test
+  @Tag("long")
   void rebuildRestoresRulesOfExistingBucketsOnly() throws Exception {
     for (var bucket : List.of("restored", "recreated")) {
       store.createBucket(bucket);

@@ -11,6 +11,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -21,6 +22,7 @@ import software.amazon.awssdk.services.s3.model.BucketVersioningStatus;
 /// Destroys a real restic repository with its application's key, and gets it back with one restore,
 /// although a disk and the data directory are lost as well.
 @ExtendWith(NodeLogs.class)
+@Tag("long")
 class StolenKeyIT {
   private static final String BUCKET = "backups";
   private static final List<String> DISKS = List.of("a", "b", "c", "d");

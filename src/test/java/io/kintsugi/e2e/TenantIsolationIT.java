@@ -34,8 +34,8 @@ import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 import software.amazon.awssdk.services.s3.model.ObjectIdentifier;
 
 /// Sends each input of the table in SECURITY.md at its maximum size, on many connections whose
-/// responses nobody reads. Another tenant must be served without a retry, and the node, which exits
-/// if its small heap is exhausted, must keep running.
+/// responses are never read. Another tenant must be served without a retry, and the node, which
+/// exits if its small heap is exhausted, must keep running.
 class TenantIsolationIT {
 
   private static final boolean LONG = Boolean.getBoolean("kintsugi.long");

@@ -38,8 +38,8 @@ import software.amazon.awssdk.services.s3.model.ObjectIdentifier;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
 /// Writes to and deletes from a tree on local, SFTP, SMB and S3 origins, through S3 and REST,
-/// during origin outages and node crashes (B2, C3, F2, F6). SMB and S3 origins need
-/// `-Dkintsugi.long=true`.
+/// during origin outages and node crashes (B2, C3, F2, F6). Outages, crashes, and SMB and S3
+/// origins need `-Dkintsugi.long=true`.
 @ExtendWith(NodeLogs.class)
 class TreeWriteIT {
   private static final String BUCKET = "family";
@@ -145,8 +145,8 @@ class TreeWriteIT {
       assertMultipartUpload(store, ssh);
       assertCopiesBetweenBuckets(node, store, ssh);
       assertRestOperations(node, ssh);
-      assertReplayAfterSftpOutage(node, store, ssh);
       if (LONG) {
+        assertReplayAfterSftpOutage(node, store, ssh);
         assertWritesToSmbAndS3(node, store);
       }
     }

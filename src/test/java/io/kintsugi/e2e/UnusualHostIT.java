@@ -11,10 +11,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Runs the release on a host that differs in everything that `docs/reference/host.md` lists.
+@Tag("long")
 class UnusualHostIT {
   private static final int UID = 54_321;
   private static final int DISKS = 3;

@@ -28,6 +28,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
@@ -129,6 +130,7 @@ class S3DriverFaultsIT {
 
   @ParameterizedTest
   @EnumSource(names = {"TRICKLE", "BLACK_HOLE", "RESET"})
+  @Tag("long")
   void networkFaultFailsPromptlyAndRecovers(FaultMode mode) throws Exception {
     var error =
         mode == FaultMode.RESET ? DriverError.Disconnected.class : DriverError.Timeout.class;

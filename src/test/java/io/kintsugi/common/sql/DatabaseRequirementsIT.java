@@ -14,6 +14,7 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /// Tests that each fault of an external database is explained, and that the printed SQL cures it.
@@ -82,6 +83,7 @@ class DatabaseRequirementsIT {
   }
 
   @Test
+  @Tag("long")
   void readOnlyDatabaseIsWaitedFor() throws Exception {
     execute(
         admin, "ALTER DATABASE " + admin.database() + " SET default_transaction_read_only = on");

@@ -127,6 +127,7 @@ class S3ClientsIT {
   }
 
   @Test
+  @Tag("long")
   void awsCopiesListsSyncsAndRemoves() throws Exception {
     aws("s3", "mb", "s3://b-1");
     aws("s3", "cp", source.resolve("small.txt").toString(), "s3://b-1/one.txt");

@@ -23,12 +23,14 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Tests a failover during which the database address leads to a read-only, lagging standby.
 @Timeout(120)
+@Tag("long")
 class DatabaseStandbyIT {
   private static final String BUCKET = "standby";
 

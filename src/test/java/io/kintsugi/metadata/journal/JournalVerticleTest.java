@@ -1736,7 +1736,7 @@ class JournalVerticleTest {
   }
 
   @Test
-  @Tag("slow")
+  @Tag("long")
   void foundingIsConfirmedAlthoughAnOriginHangsAfterwards() {
     settings.put("clustered", true);
     start();

@@ -67,6 +67,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -541,6 +542,7 @@ class AlertVerticleIT {
   }
 
   @Test
+  @Tag("long")
   void fenceIsNotifiedIfTheEvaluatorDoesNotReportIt() {
     updateRule("{'name':'CatalogFenced','forMillis':0}");
     // The fake metrics do not show the fence.

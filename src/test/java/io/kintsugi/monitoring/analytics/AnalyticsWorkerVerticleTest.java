@@ -211,7 +211,7 @@ class AnalyticsWorkerVerticleTest {
   }
 
   @Test
-  @Tag("slow")
+  @Tag("long")
   void followerWithFullDiskStopsReplicatingAndCatchesUp() {
     deployWorker(cluster.addNode("worker-1"), "1", new JsonObject());
     awaitWorkers(1, ReplicaStatus::leads);

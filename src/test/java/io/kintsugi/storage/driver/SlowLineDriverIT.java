@@ -17,10 +17,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Transfers that take longer than the timeout, and requests that queue behind them, succeed.
+@Tag("long")
 class SlowLineDriverIT {
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
   private static final Duration DELAY = Duration.ofMillis(10);

@@ -485,6 +485,7 @@ class ExtractorTest {
 
   /// The keys alone take 40 MB.
   @Test
+  @Tag("long")
   void indexMayBeLargerThanTheHeap() throws Exception {
     var info = store.put("b", "wanted", "data").info();
     for (int batch = 0; batch < 200; batch++) {

@@ -14,12 +14,14 @@ import io.vertx.junit5.VertxExtension;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Tests rotation of credential files on a running node (B9).
 @ExtendWith(VertxExtension.class)
+@Tag("long")
 class CredentialReloaderIT {
   @TempDir Path directory;
 
