@@ -1,8 +1,12 @@
 package io.kintsugi.common.s3client;
 
 import io.kintsugi.common.checksum.Digests;
+import io.kintsugi.common.sigv4.SigV4;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneOffset;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -25,6 +29,7 @@ public record S3ClientRequest(
     @Nullable Buffer body,
     String payloadHash) {
   static final String UNSIGNED = "UNSIGNED-PAYLOAD";
+  static final String PRESIGNED_AT = "X-Amz-Date";
 
   public static S3ClientRequest of(HttpMethod method, String key) {
     return new S3ClientRequest(
@@ -77,6 +82,13 @@ public record S3ClientRequest(
     var copy = new TreeMap<>(headers);
     copy.putAll(added);
     return new S3ClientRequest(method, key, query, copy, body, payloadHash);
+  }
+
+  /// Makes a request without a body presigned, so that the server refuses it once `validity` has
+  /// passed since `start` by its own clock. Retries do not extend that.
+  public S3ClientRequest withExpiry(Instant start, Duration validity) {
+    return withQuery(PRESIGNED_AT, SigV4.TIMESTAMP_FORMAT.format(start.atOffset(ZoneOffset.UTC)))
+        .withQuery("X-Amz-Expires", Long.toString(validity.toSeconds()));
   }
 
   /// Attaches a body that is covered by the signature.

@@ -21,6 +21,7 @@ import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.time.temporal.ChronoUnit;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
@@ -150,6 +151,14 @@ public final class S3HttpClient {
   /// Counts the bytes of a stored object, whose requests have been counted as they were sent.
   public void recordUpload(long bytes) {
     traffic.onTraffic(0, 0, bytes);
+  }
+
+  /// Returns the server's time when it sent a response, or an estimate if it did not tell.
+  public Instant serverTime(S3ClientResponse response) {
+    var date = response.dateHeader("date");
+    return date == null || date.isBefore(MIN_TIME) || date.isAfter(MAX_TIME)
+        ? clock.instant().plus(skew).truncatedTo(ChronoUnit.SECONDS)
+        : date;
   }
 
   public boolean isClosed() {
@@ -392,16 +401,24 @@ public final class S3HttpClient {
     traffic.onTraffic(1, 0, 0);
     var endpoint = target;
     var path = endpoint.path(request.key());
-    var query = SigV4.canonicalQuery(request.query().entrySet().stream());
+    var method = request.method().name();
+    var headers = request.withHeader("host", endpoint.authority()).headers();
+    var presignedAt = request.query().get(S3ClientRequest.PRESIGNED_AT);
+    var query =
+        presignedAt == null
+            ? SigV4.canonicalQuery(request.query().entrySet().stream())
+            : signer.presign(method, path, request.query(), headers, region, presignedAt);
     var signed =
-        signer.sign(
-            request.method().name(),
-            path,
-            query,
-            request.withHeader("host", endpoint.authority()).headers(),
-            request.payloadHash(),
-            region,
-            clock.instant().plus(skew));
+        presignedAt == null
+            ? signer.sign(
+                method,
+                path,
+                query,
+                headers,
+                request.payloadHash(),
+                region,
+                clock.instant().plus(skew))
+            : headers;
     var options =
         new RequestOptions()
             .setMethod(request.method())

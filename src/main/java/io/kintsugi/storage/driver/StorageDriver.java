@@ -216,6 +216,18 @@ public interface StorageDriver extends AutoCloseable {
     return Map.of();
   }
 
+  /// What a file server reveals about the file system that holds a directory.
+  ///
+  /// @param key equal for two directories of one file system at the same moment
+  /// @param identity changes if the directory's file system is unmounted; empty if unknown
+  /// @param stable whether the identity stays the same when the file system is mounted again
+  record ServerFileSystem(String key, String identity, boolean stable) {}
+
+  /// Asks a file server about a directory's file system. Returns null if it does not tell.
+  default @Nullable ServerFileSystem findServerFileSystem(String directory) throws DriverException {
+    return null;
+  }
+
   /// Durably creates the root and any missing parents.
   void createRoot() throws DriverException;
 
@@ -435,10 +447,18 @@ public interface StorageDriver extends AutoCloseable {
     throw DriverException.io(from, "this origin type cannot rename files");
   }
 
-  /// Like [#remove], but a backend with conditional requests fails with [DriverError.AlreadyExists]
-  /// if the file has another [tag][Entry#tag] when the request arrives.
-  default void removeIfTagged(String name, String tag) throws DriverException {
-    remove(name);
+  /// A removal that the server refuses if the request arrives late.
+  interface ExpiringRemoval {
+    /// Fails with [DriverError.Timeout] if the removal has expired. A server with conditional
+    /// requests causes [DriverError.AlreadyExists] if the file has another [tag][Entry#tag].
+    ///
+    /// @param tag null to remove any content
+    void remove(@Nullable String tag) throws DriverException;
+  }
+
+  /// Prepares a removal from an object store that is valid for at most this long from now.
+  default ExpiringRemoval prepareRemoval(String name, Duration validity) throws DriverException {
+    throw DriverException.io(name, "this origin type has no requests that expire");
   }
 
   Space space() throws DriverException;

@@ -86,7 +86,11 @@ public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
   }
 
   OriginVerticle(Function<Path, StorageDriver> localDriverFactory) {
-    driverFactory = DriverFactory.withLocalDriver(localDriverFactory);
+    this(DriverFactory.withLocalDriver(localDriverFactory));
+  }
+
+  OriginVerticle(DriverFactory driverFactory) {
+    this.driverFactory = driverFactory;
   }
 
   @Override

@@ -9,8 +9,10 @@ import io.kintsugi.testing.S3SettingsBuilder;
 import io.vertx.core.Vertx;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -157,10 +159,29 @@ abstract class S3ServerConformance extends DriverConformance {
     driver.rewriteSmall("k", new byte[5]);
 
     if (checksRemovals()) {
-      assertFailsWith(DriverError.AlreadyExists.class, () -> driver.removeIfTagged("k", oldTag));
+      var late = driver.prepareRemoval("k", Duration.ofMinutes(1));
+      assertFailsWith(DriverError.AlreadyExists.class, () -> late.remove(oldTag));
     }
 
-    driver.removeIfTagged("k", Objects.requireNonNull(driver.stat("k").tag()));
+    var removal = driver.prepareRemoval("k", Duration.ofMinutes(1));
+    var tag = driver.stat("k").tag();
+    var sent = new AtomicLong();
+    driver.reportTrafficTo((requests, _, _) -> sent.addAndGet(requests));
+    removal.remove(tag);
+    assertThat(sent).as("the presigned request is accepted").hasValue(1);
     assertThat(driver.list("")).isEmpty();
+  }
+
+  @Test
+  void expiredRemovalDoesNotDeleteANewerObjectWithTheSameEtag() throws Exception {
+    driver.createRoot();
+    write("k", "same");
+    var tag = driver.stat("k").tag();
+    var removal = driver.prepareRemoval("k", Duration.ofSeconds(1));
+    // Servers count in whole seconds.
+    Thread.sleep(Duration.ofMillis(2_100));
+
+    assertFailsWith(DriverError.Timeout.class, () -> removal.remove(tag));
+    assertThat(driver.list("")).containsExactly("k");
   }
 }

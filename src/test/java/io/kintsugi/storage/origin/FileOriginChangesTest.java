@@ -20,7 +20,11 @@ import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
 import io.kintsugi.contract.origin.OriginRole;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.storage.driver.DriverError;
+import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.local.LocalDriver;
+import io.kintsugi.storage.origin.config.DriverFactory;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -32,12 +36,16 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests a file origin whose disks, files or owner change behind its back.
 @ExtendWith(VertxExtension.class)
@@ -58,6 +66,21 @@ class FileOriginChangesTest {
     return fixture
         .request(OriginFileReadContract.FIND_FILE.at(ID), new FindFile(path))
         .fingerprint();
+  }
+
+  private void startWithShare(Supplier<StorageDriver> driver) throws Exception {
+    var drivers = DriverFactory.withLocalDriver(LocalDriver::new);
+    fixture.startWith(drivers);
+    drivers.register(OriginKind.NFS, (_, _) -> driver.get());
+    createShare();
+  }
+
+  private void createShare() throws Exception {
+    var settings = Map.of("path", files.toString(), "mount_point", "none");
+    var share = OriginDefinition.of(ID, OriginKind.NFS, settings).toBuilder();
+    fixture.request(
+        OriginRegistryContract.CREATE_ORIGIN,
+        new CreateOrigin(share.role(OriginRole.FILES).build(), OriginCredentials.NONE, null));
   }
 
   private boolean isListingComplete() throws Exception {
@@ -93,6 +116,93 @@ class FileOriginChangesTest {
     FileSyncTest.assertFails(FailureCode.NOT_FOUND, () -> find("usb/a"));
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void diskThatAServerLosesIsUnavailableButAnEmptiedOneIsNot(boolean mountPointRemoved)
+      throws Exception {
+    var disk = new AtomicReference<>("usb");
+    var usb = Files.createDirectories(files.resolve("media/usb"));
+    var file = Files.writeString(usb.resolve("a"), "text");
+    startWithShare(() ->
+        new ForwardingDriver(new LocalDriver(files)) {
+          @Override
+          public ServerFileSystem findServerFileSystem(String directory) throws DriverException {
+            stat(directory);
+            return new ServerFileSystem(
+                directory.startsWith("media/usb") ? disk.get() : "system", "", false);
+          }
+        });
+    assertThat(isListingComplete()).isTrue();
+    await().until(() -> fixture.mountPoints(ID).contains("media/usb"));
+
+    Files.delete(file);
+    assertThat(isListingComplete()).isTrue();
+    FileSyncTest.assertFails(FailureCode.NOT_FOUND, () -> find("media/usb/a"));
+
+    for (boolean listFirst : List.of(true, false)) {
+      disk.set("system");
+      if (mountPointRemoved) {
+        Files.delete(usb);
+        Files.delete(files.resolve("media"));
+      }
+      if (listFirst) {
+        assertThat(isListingComplete()).isFalse();
+      }
+      FileSyncTest.assertFails(FailureCode.UNAVAILABLE, () -> find("media/usb/a"));
+      FileSyncTest.assertFails(FailureCode.NOT_FOUND, () -> find("media/other"));
+      Files.createDirectories(usb);
+      disk.set("usb");
+      assertThat(isListingComplete()).isTrue();
+    }
+
+    disk.set("system");
+    assertThat(isListingComplete()).isFalse();
+    fixture.replace(ID);
+    assertThat(isListingComplete()).isTrue();
+  }
+
+  @Test
+  void lateRemovalFromAFullSharePutsANewerFileBack() throws Exception {
+    var replaced = new AtomicBoolean();
+    fixture.with("clustered", true);
+    startWithShare(() ->
+        new ForwardingDriver(new LocalDriver(files)) {
+          @Override
+          public void createPrivateDirectory(String directory) throws DriverException {
+            throw new DriverException(new DriverError.NoSpace(directory));
+          }
+
+          @Override
+          public void moveIntoExisting(String from, String to) throws DriverException {
+            replaceOnce(from);
+            move(from, to);
+          }
+
+          @Override
+          public void remove(String name) throws DriverException {
+            replaceOnce(name);
+            super.remove(name);
+          }
+
+          private void replaceOnce(String name) throws DriverException {
+            if (name.equals("k") && !replaced.getAndSet(true)) {
+              rewriteSmall(name, new byte[9]);
+            }
+          }
+        });
+    Files.writeString(files.resolve("k"), "text");
+    var remove = OriginFileWriteContract.REMOVE_FILE.at(ID);
+
+    FileSyncTest.assertFails(
+        FailureCode.CONFLICT,
+        () -> fixture.request(remove, new RemoveFile("k", find("k"), false, 1)));
+    assertThat(listNames()).containsExactly("k");
+    assertThat(files.resolve("k")).hasSize(9);
+
+    fixture.request(remove, new RemoveFile("k", find("k"), false, 1));
+    assertThat(listNames()).isEmpty();
+  }
+
   @Test
   void writeThroughAMappingAfterAHashChangesTheFingerprint() throws Exception {
     fixture.start();
@@ -122,11 +232,7 @@ class FileOriginChangesTest {
   @Test
   void removalThatPassedItsLeaseCheckFailsOnceAnotherNodeHasTakenOver() throws Exception {
     fixture.with("clustered", true).start();
-    var settings = Map.of("path", files.toString(), "mount_point", "none");
-    var share = OriginDefinition.of(ID, OriginKind.NFS, settings).toBuilder();
-    fixture.request(
-        OriginRegistryContract.CREATE_ORIGIN,
-        new CreateOrigin(share.role(OriginRole.FILES).build(), OriginCredentials.NONE, null));
+    createShare();
     Files.writeString(files.resolve("k"), "text");
     var remove = OriginFileWriteContract.REMOVE_FILE.at(ID);
     var request = new RemoveFile("k", find("k"), false, 1);

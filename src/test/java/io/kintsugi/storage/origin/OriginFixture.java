@@ -66,6 +66,7 @@ import io.kintsugi.core.stream.StreamTicket;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.local.LocalDriver;
+import io.kintsugi.storage.origin.config.DriverFactory;
 import io.kintsugi.storage.origin.config.OriginAccessConfig;
 import io.kintsugi.storage.origin.config.OriginConfig;
 import io.kintsugi.testing.FakeLeases;
@@ -81,10 +82,10 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
@@ -186,7 +187,8 @@ public final class OriginFixture {
       bus.handle(
           CatalogTreeContract.RECORD_MOUNT_POINTS,
           request -> {
-            var mounts = mountPoints.computeIfAbsent(request.originId(), _ -> new HashMap<>());
+            var mounts =
+                mountPoints.computeIfAbsent(request.originId(), _ -> new ConcurrentHashMap<>());
             if (request.forgetOthers()) {
               mounts.clear();
             }
@@ -320,6 +322,14 @@ public final class OriginFixture {
   }
 
   public String start(Function<Path, StorageDriver> drivers) throws Exception {
+    return startWith(DriverFactory.withLocalDriver(drivers));
+  }
+
+  Set<String> mountPoints(String originId) {
+    return mountPoints.getOrDefault(originId, Map.of()).keySet();
+  }
+
+  String startWith(DriverFactory drivers) throws Exception {
     verticle = new OriginVerticle(drivers).configure(process, settings());
     return await(vertx.deployVerticle(verticle));
   }

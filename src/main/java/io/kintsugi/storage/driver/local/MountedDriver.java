@@ -64,6 +64,16 @@ public final class MountedDriver extends LocalDriver {
                         : "mount=" + source + ",ino=" + identity.inode()));
   }
 
+  /// The NFS client gives each file system of the server a device number, anew for every mount.
+  @Override
+  public ServerFileSystem findServerFileSystem(String directory) throws DriverException {
+    return callInDirectory(
+        directory,
+        handle ->
+            new ServerFileSystem(
+                "dev=" + Files.getAttribute(handle.path(), "unix:dev"), "", false));
+  }
+
   /// Unsupported, because even opening a file takes a round trip.
   @Override
   public @Nullable CachedFile openCached(String name) {

@@ -348,14 +348,12 @@ public final class S3Driver implements StorageDriver {
   }
 
   @Override
-  public void removeIfTagged(String name, String tag) throws DriverException {
-    var request = S3ClientRequest.of(HttpMethod.DELETE, bucket.key(name));
-    var response =
-        new S3Precondition(tag).send(bucket, name, request, delete -> bucket.send(name, delete));
-    if (!response.isNotFound()) {
-      bucket.requireSuccess(name, response);
-    }
-    usage.recordRemoval();
+  public ExpiringRemoval prepareRemoval(String name, Duration validity) throws DriverException {
+    var removal = new S3ExpiringRemoval(bucket, name, validity);
+    return tag -> {
+      removal.remove(tag);
+      usage.recordRemoval();
+    };
   }
 
   @Override

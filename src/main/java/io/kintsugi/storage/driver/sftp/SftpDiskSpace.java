@@ -1,5 +1,6 @@
 package io.kintsugi.storage.driver.sftp;
 
+import io.kintsugi.storage.driver.StorageDriver.ServerFileSystem;
 import io.kintsugi.storage.driver.StorageDriver.Space;
 import io.kintsugi.storage.driver.support.RemoteValues;
 import java.io.IOException;
@@ -41,6 +42,17 @@ record SftpDiskSpace(@Nullable OpenSSHStatExtensionInfo stats) {
     return stats != null
         && ((stats.f_files > 0 && stats.f_favail == 0)
             || toBytes(stats.f_bavail, stats) < MIN_FREE_BYTES);
+  }
+
+  /// Btrfs, which counts no inodes, has an id for each subvolume. These come and go with snapshots
+  /// and are no disks, so the size tells such file systems apart, as it does those without an id.
+  @Nullable ServerFileSystem toFileSystem() {
+    if (stats == null) {
+      return null;
+    }
+    return stats.f_fsid == 0 || stats.f_files == 0
+        ? new ServerFileSystem("size=" + toBytes(stats.f_blocks, stats), "", false)
+        : new ServerFileSystem(fileSystemId(), fileSystemId(), true);
   }
 
   /// Returns an empty string if unknown.

@@ -191,6 +191,12 @@ public final class SftpDriver implements StorageDriver {
   }
 
   @Override
+  public @Nullable ServerFileSystem findServerFileSystem(String directory) throws DriverException {
+    return callIdempotent(directory, connection -> SftpDiskSpace.query(connection, path(directory)))
+        .toFileSystem();
+  }
+
+  @Override
   public void createRoot() throws DriverException {
     callOnce(
         "",

@@ -152,6 +152,11 @@ public final class SmbDriver implements StorageDriver {
   }
 
   @Override
+  public ServerFileSystem findServerFileSystem(String directory) throws DriverException {
+    return callIdempotent(directory, share -> SmbFileSystems.query(share, path(share, directory)));
+  }
+
+  @Override
   public void createRoot() throws DriverException {
     callOnce(
         "",

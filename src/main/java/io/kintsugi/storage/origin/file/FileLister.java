@@ -77,7 +77,9 @@ public final class FileLister {
     }
     var page =
         origin.hasDirectories()
-            ? origin.pager().list(directory, after, limit)
+            ? origin
+                .mounts()
+                .readPage(directory, after, () -> origin.pager().list(directory, after, limit))
             : origin.driver().list(directory, after, limit);
     var entries = new ArrayList<>(page.entries());
     // An entry whose kind is unknown may be a directory.
@@ -109,6 +111,7 @@ public final class FileLister {
         .findMissing()
         .compose(before ->
             listPage(request)
+                .andThen(_ -> mounts.searchServer())
                 .compose(page ->
                     mounts.isEmpty()
                         ? Future.succeededFuture(page)
@@ -399,7 +402,8 @@ public final class FileLister {
           new DriverException(new DriverError.NotFound(path)),
           request.requiredDirectory());
     }
-    return origin.mounts().load().compose(_ -> locate(request));
+    var mounts = origin.mounts();
+    return mounts.load().compose(_ -> locate(request)).andThen(_ -> mounts.searchServer());
   }
 
   private Future<FoundFile> locate(FindFile request) {

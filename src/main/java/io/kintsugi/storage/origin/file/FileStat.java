@@ -135,6 +135,7 @@ public final class FileStat {
       if (!e.isNotFound()) {
         throw e;
       }
+      origin.mounts().confirmMounted(directory);
       origin.directories().create(directory, inheritance.forNewDirectory(origin, directory));
     }
   }

@@ -4,20 +4,27 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.OriginFileWriteContract.RemoveFile;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.TempFileCleanup;
 import io.kintsugi.storage.driver.TempFileNames;
 import io.kintsugi.storage.driver.support.PathValidator;
 import io.kintsugi.storage.origin.io.IoTask;
 import io.kintsugi.storage.origin.runtime.FileOrigin;
 import io.vertx.core.Future;
+import java.time.Duration;
 
 /// Removes a file from an origin that another node can take over, so that a request that arrives
 /// after the takeover cannot remove a newer file.
 ///
-/// An object store gets a conditional request. Elsewhere the file is renamed into a temporary
-/// directory that was created before the lease check, and that the next owner removes before it
-/// changes anything beside it. A crash leaves that directory to the sweep of temporary files.
+/// An object store gets a conditional request whose validity starts before the lease check and ends
+/// before a takeover. Elsewhere the file is renamed into a temporary directory that was created
+/// before the lease check, and that the next owner removes before it changes anything beside it. A
+/// crash leaves that directory to the sweep of temporary files.
 final class SharedFileRemoval {
+  /// A node keeps its origins for at least six seconds after it stops: `OriginDirectory` claims
+  /// them for eight seconds, every two.
+  private static final Duration REQUEST_VALIDITY = Duration.ofSeconds(5);
+
   private final FileOrigin origin;
   private final RemoveFile request;
   private final String path;
@@ -32,7 +39,9 @@ final class SharedFileRemoval {
 
   Future<EmptyResponse> run() {
     if (!origin.hasDirectories()) {
-      return removeIfUnchanged(this::removeObject);
+      return origin
+          .runCheckedWrite(() -> origin.driver().prepareRemoval(path, REQUEST_VALIDITY), _ -> {})
+          .compose(removal -> removeIfUnchanged(() -> removeObject(removal)));
     }
     return origin
         .runCheckedWrite(this::createTempDirectory, _ -> {})
@@ -40,7 +49,7 @@ final class SharedFileRemoval {
             created
                 ? removeIfUnchanged(this::moveAway)
                     .eventually(() -> origin.run(this::removeTempDirectory).otherwiseEmpty())
-                : removeIfUnchanged(this::removeFile));
+                : removeIfUnchanged(this::removeWithoutSpace));
   }
 
   private Future<EmptyResponse> removeIfUnchanged(IoTask<Boolean> removal) {
@@ -66,10 +75,7 @@ final class SharedFileRemoval {
       origin.driver().createPrivateDirectory(tempDirectory);
       return true;
     } catch (DriverException e) {
-      // OpenSSH reports an exceeded quota as a generic failure.
-      if (e.isNotFound()
-          || e.error() instanceof DriverError.NoSpace
-          || e.error() instanceof DriverError.Io) {
+      if (e.isNotFound() || isOutOfSpace(e)) {
         return false;
       }
       throw e;
@@ -97,18 +103,45 @@ final class SharedFileRemoval {
     return true;
   }
 
-  private boolean removeFile() throws DriverException {
-    origin.driver().remove(path);
-    return true;
+  /// A rename needs no room for a directory, but cannot be fenced. The file is therefore examined
+  /// under its temporary name, and put back if it is a newer one.
+  private boolean removeWithoutSpace() throws DriverException {
+    var driver = origin.driver();
+    var tempName = TempFileNames.newSibling(path);
+    try {
+      driver.moveIntoExisting(path, tempName);
+    } catch (DriverException e) {
+      if (!isOutOfSpace(e) && !e.isNotFound()) {
+        throw e;
+      }
+      // Even the longer name does not fit. It must remain possible to free space.
+      if (FileStat.existsUnchanged(origin, path, request.fingerprint())) {
+        driver.remove(path);
+      }
+      return true;
+    }
+    // The rename has changed the tag. A link cannot be from another node.
+    var moved = driver.stat(tempName);
+    if (moved.kind() != StorageDriver.Kind.FILE
+        || (moved.sizeBytes() == request.fingerprint().sizeBytes()
+            && moved.modified().equals(request.fingerprint().modified()))) {
+      driver.remove(tempName);
+      return true;
+    }
+    driver.move(tempName, path);
+    driver.flushDirectory(PathValidator.parent(path));
+    throw FileStat.fileChanged(origin, path);
   }
 
-  private boolean removeObject() throws DriverException {
-    var tag = request.fingerprint().tag();
-    if (tag == null) {
-      return removeFile();
-    }
+  /// OpenSSH reports an exceeded quota as a generic failure.
+  private static boolean isOutOfSpace(DriverException failure) {
+    return failure.error() instanceof DriverError.NoSpace
+        || failure.error() instanceof DriverError.Io;
+  }
+
+  private boolean removeObject(StorageDriver.ExpiringRemoval removal) throws DriverException {
     try {
-      origin.driver().removeIfTagged(path, tag);
+      removal.remove(request.fingerprint().tag());
       return true;
     } catch (DriverException e) {
       if (e.error() instanceof DriverError.AlreadyExists) {

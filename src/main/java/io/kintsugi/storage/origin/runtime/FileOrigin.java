@@ -87,9 +87,7 @@ public final class FileOrigin extends AbstractOrigin {
     directories = new SyncedDirectoryCache(driver);
     overwrites = new OverwriteLog(driver);
     var kind = liveConfig.kind();
-    mounts =
-        new NestedMounts(
-            env, liveConfig.id(), driver, kind == OriginKind.LOCAL || kind == OriginKind.NFS);
+    mounts = new NestedMounts(this);
     shared = config.clustered() && kind.isShared();
     formerOwnerFence = shared && kind != OriginKind.S3 ? new FormerOwnerFence(driver) : null;
     pager = new DirectoryPager(driver, env::nanos);
@@ -157,8 +155,8 @@ public final class FileOrigin extends AbstractOrigin {
         .map(result -> {
           applyProbe(result, env.nanos() - startNanos);
           if (rootState == MarkerState.OURS) {
-            // Notices a new disk even if no client lists the tree before it is unmounted.
-            mounts.findMissing();
+            mounts.checkAll();
+            mounts.searchServer();
           }
           return state();
         });
@@ -390,7 +388,7 @@ public final class FileOrigin extends AbstractOrigin {
   }
 
   private <T> T change(String path, IoTask<T> task) throws DriverException {
-    mounts.requireMounted(path);
+    mounts.confirmMounted(path);
     if (formerOwnerFence != null) {
       formerOwnerFence.protect(path);
     }
@@ -424,9 +422,14 @@ public final class FileOrigin extends AbstractOrigin {
   public void requireParentDirectories(String path) throws DriverException {
     mounts.requireMounted(path);
     for (int slash = path.indexOf('/'); slash >= 0; slash = path.indexOf('/', slash + 1)) {
-      if (driver().stat(path.substring(0, slash)).kind() != StorageDriver.Kind.DIRECTORY) {
-        throw new DriverException(new DriverError.NotFound(path));
+      var parent = path.substring(0, slash);
+      var entry = IoTask.nullIfMissing(() -> driver.stat(parent));
+      if (entry == null || entry.kind() != StorageDriver.Kind.DIRECTORY) {
+        mounts.onNotFound(parent);
+        mounts.requireMounted(path);
+        throw new DriverException(new DriverError.NotFound(entry == null ? parent : path));
       }
+      mounts.onDirectorySeen(parent, entry);
     }
   }
 
@@ -468,6 +471,9 @@ public final class FileOrigin extends AbstractOrigin {
         .run(() -> {
           requireRoot(expectedRoot);
           requireAvailableDirectory(requiredDirectory);
+          if (DriverErrorMapper.driverError(cause) instanceof DriverError.NotFound(var name)) {
+            mounts.confirmMounted(name);
+          }
           return true;
         })
         .transform(rootCheck ->

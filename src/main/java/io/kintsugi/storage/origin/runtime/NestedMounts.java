@@ -1,5 +1,7 @@
 package io.kintsugi.storage.origin.runtime;
 
+import io.kintsugi.common.key.Utf8Order;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.tree.CatalogTreeContract;
 import io.kintsugi.contract.tree.CatalogTreeContract.RecordMountPoints;
 import io.kintsugi.core.FailureReason;
@@ -7,33 +9,54 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.origin.io.IoTask;
 import io.vertx.core.Future;
+import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
 
 /// Remembers the file systems that were mounted below the root of a file origin, so that the empty
 /// directory that one leaves behind, or another disk in its place, is not taken for the deletion of
 /// its files.
 ///
+/// This machine's mount table is read for every request. Asking a file server costs a round trip,
+/// so its mount points are checked after each probe, before a change, and when something on them
+/// appears to be empty or missing.
+///
 /// The mount points are read from the catalog only while it is not fenced, because a lost or
 /// outdated one could lack some.
 public final class NestedMounts {
+  /// Limits the load that the search for mount points puts on a server.
+  private static final Duration SEARCH_PAUSE = Duration.ofMillis(500);
+
+  private final AbstractOrigin origin;
   private final RuntimeEnvironment env;
   private final String originId;
   private final StorageDriver driver;
-  private final boolean visible;
+  private final OriginKind kind;
+  private final ServerMounts server;
+
+  /// The server's mount points that were missing at their last check.
+  private final Set<String> missingOnServer = ConcurrentHashMap.newKeySet();
 
   /// The identity of each file system by its mount point; empty if unknown.
   private volatile Map<String, String> recorded = Map.of();
 
   private boolean loaded;
+  private boolean searching;
+  private boolean checkingAll;
 
-  /// @param visible whether the origin is on this machine's file system, whose mounts can be seen
-  NestedMounts(RuntimeEnvironment env, String originId, StorageDriver driver, boolean visible) {
-    this.env = env;
-    this.originId = originId;
-    this.driver = driver;
-    this.visible = visible;
+  NestedMounts(AbstractOrigin origin) {
+    this.origin = origin;
+    env = origin.env();
+    originId = origin.id();
+    driver = origin.driver();
+    kind = origin.kind();
+    server = new ServerMounts(driver);
   }
 
   /// Completes once the recorded mount points are known.
@@ -41,9 +64,10 @@ public final class NestedMounts {
     return loaded ? Future.succeededFuture() : findMissing();
   }
 
-  /// Records new mount points, and returns the recorded ones whose file system is not there.
+  /// Records this machine's new mount points, and returns the recorded ones whose file system is
+  /// not there. A server is asked only whether the missing ones are back.
   public Future<List<String>> findMissing() {
-    if (!visible) {
+    if (kind == OriginKind.S3) {
       return Future.succeededFuture(List.of());
     }
     return listMounted()
@@ -51,15 +75,133 @@ public final class NestedMounts {
             (loaded && mounted.entrySet().stream().allMatch(this::isRecorded)
                     ? Future.<Void>succeededFuture()
                     : record(mounted, false))
+                .compose(_ -> checkAsync(List.copyOf(missingOnServer)))
                 .map(_ ->
                     recorded.keySet().stream()
-                        .filter(path -> isMissing(path, mounted))
+                        .filter(path ->
+                            isOnServer(path)
+                                ? missingOnServer.contains(path)
+                                : isMissing(path, mounted))
                         .sorted()
                         .toList()));
   }
 
+  /// Notices a new or missing disk even if no client asks for its files.
+  void checkAll() {
+    if (!checkingAll) {
+      checkingAll = true;
+      findMissing()
+          .compose(_ -> checkAsync(recorded.keySet().stream().filter(this::isOnServer).toList()))
+          .onComplete(_ -> checkingAll = false);
+    }
+  }
+
+  /// A mount point that cannot be checked keeps its state. Requests for it fail by themselves.
+  private Future<?> checkAsync(List<String> mountPoints) {
+    Future<?> checked = Future.succeededFuture();
+    for (var mountPoint : mountPoints) {
+      checked = checked.transform(_ -> origin.runChecked(() -> checkOnServer(mountPoint)));
+    }
+    return checked.otherwiseEmpty();
+  }
+
+  private boolean isOnServer(String mountPoint) {
+    return ServerMounts.isServerIdentity(recorded.getOrDefault(mountPoint, ""));
+  }
+
+  /// Returns whether the recorded file system is there. Blocks.
+  private boolean checkOnServer(String mountPoint) throws DriverException {
+    var identity = recorded.get(mountPoint);
+    if (identity == null || server.isMounted(mountPoint, identity)) {
+      missingOnServer.remove(mountPoint);
+      return true;
+    }
+    missingOnServer.add(mountPoint);
+    return false;
+  }
+
+  /// Notes a directory that a request has come across, which may be a server's mount point.
+  void onDirectorySeen(String path, StorageDriver.Entry entry) {
+    if (kind != OriginKind.LOCAL && !recorded.containsKey(path)) {
+      server.offer(path, entry.modified());
+    }
+  }
+
+  /// Looks for mount points among the directories that were seen, in the background.
+  public void searchServer() {
+    if (searching || !server.hasQueued()) {
+      return;
+    }
+    searching = true;
+    load()
+        .compose(_ -> origin.runChecked(server::examineQueued))
+        .compose(found -> found.isEmpty() ? Future.<Void>succeededFuture() : record(found, false))
+        .onComplete(result ->
+            (server.hasQueued() ? env.timer(SEARCH_PAUSE) : Future.<Void>succeededFuture())
+                .onComplete(_ -> {
+                  searching = false;
+                  if (result.succeeded()) {
+                    searchServer();
+                  }
+                }));
+  }
+
+  /// Reads a page of a directory. Checks the server's mount points whose loss would explain the
+  /// result, so that [#findMissing] reports them afterwards. Blocks.
+  public StorageDriver.Page readPage(
+      String directory, String after, IoTask<StorageDriver.Page> reader) throws DriverException {
+    var prefix = directory.isEmpty() ? "" : directory + "/";
+    StorageDriver.Page page;
+    try {
+      page = reader.call();
+    } catch (DriverException e) {
+      if (e.isNotFound()) {
+        onNotFound(directory);
+      }
+      throw e;
+    }
+    for (var entry : page.entries()) {
+      if (entry.kind() == StorageDriver.Kind.DIRECTORY) {
+        onDirectorySeen(prefix + entry.name(), entry);
+      }
+    }
+    checkMatching(path ->
+        holds(path, directory)
+            ? page.entries().isEmpty()
+            : path.startsWith(prefix) && lacks(page, after, path.substring(prefix.length())));
+    return page;
+  }
+
+  /// Checks the server's mount points above and below a missing directory. Blocks.
+  void onNotFound(String directory) throws DriverException {
+    checkMatching(path -> holds(path, directory) || holds(directory, path));
+  }
+
+  /// Returns whether the page should list the first directory of a path, and does not.
+  private static boolean lacks(StorageDriver.Page page, String after, String path) {
+    var key = (path + "/").substring(0, (path + "/").indexOf('/') + 1);
+    var next = page.next();
+    return Utf8Order.isBefore(after, key)
+        && (next == null || !Utf8Order.isBefore(next, key))
+        && page.entries().stream().noneMatch(entry -> entry.key().equals(key));
+  }
+
+  private void checkMatching(Predicate<String> filter) throws DriverException {
+    for (var mountPoint : recorded.keySet()) {
+      if (isOnServer(mountPoint) && filter.test(mountPoint)) {
+        checkOnServer(mountPoint);
+      }
+    }
+  }
+
+  private static boolean holds(String mountPoint, String path) {
+    return (path + "/").startsWith(mountPoint + "/");
+  }
+
   private Future<Map<String, String>> listMounted() {
-    return env.compute(() -> driver.listMountPoints(_ -> true));
+    return kind == OriginKind.LOCAL || kind == OriginKind.NFS
+        ? env.compute(() -> driver.listMountPoints(_ -> true))
+        : Future.succeededFuture(Map.of());
   }
 
   private boolean isRecorded(Map.Entry<String, String> mount) {
@@ -79,9 +221,29 @@ public final class NestedMounts {
 
   /// Accepts that the missing file systems are gone for good.
   Future<Void> forgetMissing() {
-    return visible
-        ? listMounted().compose(mounted -> record(mounted, true))
-        : Future.succeededFuture();
+    if (kind == OriginKind.S3) {
+      return Future.succeededFuture();
+    }
+    return load()
+        .compose(_ -> listMounted())
+        .compose(mounted -> origin.run(() -> withServerMounts(mounted)))
+        .compose(mounted -> record(mounted, true))
+        .onSuccess(_ -> missingOnServer.clear());
+  }
+
+  private Map<String, String> withServerMounts(Map<String, String> local) throws DriverException {
+    var mounted = new HashMap<>(local);
+    for (var known : recorded.entrySet()) {
+      var path = known.getKey();
+      if (isOnServer(path)) {
+        var identity =
+            server.isMounted(path, known.getValue()) ? known.getValue() : server.identify(path);
+        if (identity != null) {
+          mounted.putIfAbsent(path, identity);
+        }
+      }
+    }
+    return mounted;
   }
 
   /// Gives a rebuilt catalog what only this process still knows.
@@ -103,11 +265,24 @@ public final class NestedMounts {
         });
   }
 
-  /// Fails with UNAVAILABLE if the path belongs to a file system that is no longer mounted. Blocks.
+  /// Fails with UNAVAILABLE if the path belongs to a file system that is no longer mounted. A
+  /// server is asked only about one that was missing at its last check. Blocks.
   void requireMounted(String path) throws DriverException {
+    requireMounted(path, missingOnServer::contains);
+  }
+
+  /// Like [#requireMounted(String)], but always asks the server. For a path that is about to be
+  /// changed or was not found.
+  public void confirmMounted(String path) throws DriverException {
+    requireMounted(path, _ -> true);
+  }
+
+  private void requireMounted(String path, Predicate<String> askServer) throws DriverException {
     for (var mountPoint : recorded.keySet()) {
-      if ((path + "/").startsWith(mountPoint + "/")
-          && isMissing(mountPoint, driver.listMountPoints(mountPoint::equals))) {
+      if (holds(mountPoint, path)
+          && (isOnServer(mountPoint)
+              ? askServer.test(mountPoint) && !checkOnServer(mountPoint)
+              : isMissing(mountPoint, driver.listMountPoints(mountPoint::equals)))) {
         throw toFailure(mountPoint);
       }
     }
