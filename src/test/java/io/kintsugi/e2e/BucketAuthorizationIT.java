@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -37,6 +38,7 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
@@ -293,6 +295,243 @@ class BucketAuthorizationIT {
                 .destinationKey("k")
                 .uploadId(id)
                 .partNumber(1)));
+  }
+
+  @Test
+  void tagThatOnlyThePolicyOfAKeyTestsOutlastsCopiesAndRestores() {
+    var reader = createKeyThatIsDenied("level", JsonObject.of(bucket, "read"));
+    createKeyThatIsDenied("elsewhere", JsonObject.of("another-bucket", "read"));
+    put(ann, "k", r -> r.tagging("level=secret"));
+    put(ann, "harmless", r -> r.tagging("elsewhere=secret"));
+    put(ann, "classified", _ -> {});
+    var request = JsonObject.of("to", retainFromNow());
+    ann.putObject(
+        r -> r.bucket(bucket).key("classified").tagging("level=secret"),
+        RequestBody.fromString("other"));
+
+    restore(request);
+
+    assertThat(
+            List.of(
+                read(reader, "classified"),
+                read(ann, "classified"),
+                copyPart("k", null),
+                copyPart("k", "level=secret"),
+                copyPart("harmless", null)))
+        .containsExactly(DENIED, OK, DENIED, OK, OK);
+  }
+
+  private S3Client createKeyThatIsDenied(String tag, JsonObject grants) {
+    var policy =
+        """
+        {"Statement": [{"Effect": "Allow", "Action": "s3:*", "Resource": "*"},
+          {"Effect": "Deny", "Action": "s3:GetObject", "Resource": "*",
+           "Condition": {"StringEquals": {"s3:ExistingObjectTag/%s": "secret"}}}]}
+        """
+            .formatted(tag);
+    return createKey(JsonObject.of("user", "bob", "grants", grants, "policy", policy));
+  }
+
+  @Test
+  void copyIntoATreeCannotShedATagThatRestricts() {
+    createKeyThatIsDenied("rank", JsonObject.of("photos", "read"));
+    put(ann, "k", r -> r.tagging("rank=secret"));
+    put(ann, "harmless", r -> r.tagging("color=red"));
+
+    assertThat(
+            Stream.of("k", "harmless")
+                .flatMap(key ->
+                    Stream.of(
+                        outcome(() ->
+                            ann.copyObject(r ->
+                                r.sourceBucket(bucket)
+                                    .sourceKey(key)
+                                    .destinationBucket("photos")
+                                    .destinationKey("tagged"))),
+                        outcome(() -> copyInPartsToTree(bucket, "tagged", key)))))
+        .containsExactly(DENIED, DENIED, OK, OK);
+    ann.deleteObject(r -> r.bucket("photos").key("tagged"));
+  }
+
+  @Test
+  void copyInPartsKeepsThePermissionsOfAFile() throws IOException {
+    var mode = PosixFilePermissions.fromString("rw-------");
+    Files.setPosixFilePermissions(Files.writeString(photos.resolve("diary"), "content"), mode);
+    var shared = PosixFilePermissions.fromString("rw-r--r--");
+    Files.setPosixFilePermissions(Files.writeString(photos.resolve("poster"), "content"), shared);
+
+    copyInPartsToTree("photos", "diary-copy", "diary");
+    copyInPartsToTree("photos", "poster-copy", "poster");
+    copyInPartsToTree("photos", "mixed-copy", "poster", "diary");
+
+    var copies = new ArrayList<Object>();
+    for (var name : List.of("diary-copy", "poster-copy", "mixed-copy")) {
+      copies.add(Files.getPosixFilePermissions(photos.resolve(name)));
+    }
+    Stream.of("diary", "poster", "diary-copy", "poster-copy", "mixed-copy")
+        .forEach(key -> ann.deleteObject(r -> r.bucket("photos").key(key)));
+    assertThat(copies).containsExactly(mode, shared, mode);
+  }
+
+  /// Each source replaces the only part.
+  private void copyInPartsToTree(String sourceBucket, String key, String... sources) {
+    var id = ann.createMultipartUpload(r -> r.bucket("photos").key(key)).uploadId();
+    var part = CompletedPart.builder().partNumber(1);
+    try {
+      for (var source : sources) {
+        part.eTag(
+            ann.uploadPartCopy(r ->
+                    r.sourceBucket(sourceBucket)
+                        .sourceKey(source)
+                        .destinationBucket("photos")
+                        .destinationKey(key)
+                        .uploadId(id)
+                        .partNumber(1))
+                .copyPartResult()
+                .eTag());
+      }
+    } catch (S3Exception e) {
+      ann.abortMultipartUpload(r -> r.bucket("photos").key(key).uploadId(id));
+      throw e;
+    }
+    ann.completeMultipartUpload(
+        r -> r.bucket("photos").key(key).uploadId(id).multipartUpload(u -> u.parts(part.build())));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"", "*"})
+  void removingAGrantDoesNotLetAnAclAllowMoreThanItDid(String suffix) {
+    ann.putBucketAcl(r -> r.bucket(bucket).grantFullControl("id=bob"));
+    var key =
+        admin(
+            "POST",
+            "/api/v1/keys",
+            JsonObject.of("user", "bob", "grants", JsonObject.of(bucket + suffix, "read")));
+    var limited = clientOf(key);
+
+    setGrants(key, JsonObject.of());
+
+    await().until(() -> read(limited, "secret/a").equals(DENIED));
+    assertThat(
+            List.of(
+                put(limited, "k", _ -> {}),
+                outcome(() -> limited.listObjectsV2(r -> r.bucket(bucket))),
+                put(bob, "k", _ -> {})))
+        .containsExactly(DENIED, OK, OK);
+  }
+
+  private void setGrants(JsonObject key, JsonObject grants) {
+    admin(
+        "PUT",
+        "/api/v1/keys/" + key.getString("access_key") + "/grants",
+        JsonObject.of("grants", grants));
+  }
+
+  @Test
+  void nameIsRefusedToAnotherOwnerWhileAGrantForTheFormerBucketLasts() {
+    var name = bucket + "-reports";
+    var grant = JsonObject.of(name, "read");
+    var reader = admin("POST", "/api/v1/keys", JsonObject.of("user", "admin", "grants", grant));
+    var next = createKey("bob", JsonObject.of(name, "owner"));
+    var root = createKey("admin", JsonObject.of("*", "owner"));
+    for (var creator : List.of(ann, ann, root)) {
+      assertThat(createAndDelete(creator, name)).isEqualTo(OK);
+      assertThat(createAndDelete(next, name)).isEqualTo(DENIED);
+    }
+
+    setGrants(reader, JsonObject.of());
+    createKey("ann", grant);
+
+    assertThat(createAndDelete(next, name)).isEqualTo(OK);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "user, /*, AccessDenied",
+    "group, '', AccessDenied",
+    "key, /a, AccessDenied",
+    "group, *, OK",
+    "user, -2/*, OK",
+    "nobody, /*, OK"
+  })
+  void nameIsRefusedToAnotherOwnerWhileAPolicyForTheFormerBucketLasts(
+      String holder, String suffix, String expected) {
+    var name = bucket + "-reports";
+    var document =
+        """
+        {"Statement": {"Effect": "Allow", "Action": "s3:*", "Resource": "arn:aws:s3:::%s"}}
+        """
+            .formatted(name + suffix);
+    assertThat(
+            rest.call(
+                    "PUT",
+                    "/api/v1/access-policies/" + name,
+                    JsonObject.of("document", document).encode())
+                .status())
+        .isBetween(200, 201);
+    var policies = JsonArray.of(name);
+    admin("POST", "/api/v1/users", JsonObject.of("name", name));
+    switch (holder) {
+      case "user" ->
+          admin("PATCH", "/api/v1/users/" + name, JsonObject.of("add_policies", policies));
+      case "group" ->
+          admin("POST", "/api/v1/groups", JsonObject.of("name", name, "policies", policies));
+      case "key" ->
+          createKey(
+              JsonObject.of(
+                  "user", name, "grants", JsonObject.of("*", "read"), "policy", document));
+      default -> {}
+    }
+    assertThat(createAndDelete(ann, name)).isEqualTo(OK);
+
+    assertThat(createAndDelete(createKey("bob", JsonObject.of(name, "owner")), name))
+        .isEqualTo(expected);
+  }
+
+  @Test
+  void upgradeFindsTheBucketsThatWereDeletedBeforeIt() throws Exception {
+    var names = List.of(bucket + "-s3", bucket + "-rest");
+    createKey("ann", JsonObject.of(names.getFirst(), "read", names.getLast(), "read"));
+    createAndDelete(ann, names.getFirst());
+    ann.createBucket(r -> r.bucket(names.getLast()));
+    assertThat(rest.call("DELETE", "/api/v1/buckets/" + names.getLast(), null).status())
+        .isEqualTo(200);
+    var database = new NodeDatabase(node.data());
+    await()
+        .until(() ->
+            database
+                .query("SELECT action FROM access.audit_entry WHERE outcome IS NULL")
+                .isEmpty());
+
+    database.execute("DELETE FROM former_bucket; SELECT record_earlier_deletions()");
+
+    var next = createKey("bob", JsonObject.of(bucket + "-*", "owner"));
+    assertThat(names.stream().map(name -> createAndDelete(next, name))).containsOnly(DENIED);
+    assertThat(createAndDelete(ann, names.getFirst())).isEqualTo(OK);
+  }
+
+  private static String createAndDelete(S3Client caller, String name) {
+    return outcome(() -> {
+      caller.createBucket(r -> r.bucket(name));
+      caller.deleteBucket(r -> r.bucket(name));
+    });
+  }
+
+  @Test
+  void restoreNeedsConsentOnceABlockNoLongerCancelsTheNamedUsers() {
+    var named = statement("Allow", BOB, "GetObject", "/*", "{}");
+    setPolicy(named, statement("Allow", EVERYONE, "GetObject", "/public/*", "{}"));
+    setBlock(c -> c.restrictPublicBuckets(true));
+    var request = JsonObject.of("to", retainFromNow());
+    assertThat(read(bob, "secret/a")).isEqualTo(DENIED);
+    ann.deleteObject(r -> r.bucket(bucket).key("secret/a"));
+
+    setPolicy(named);
+
+    assertThat(read(bob, "public/a")).isEqualTo(OK);
+    assertThat(
+            rest.call("POST", "/api/v1/buckets/" + bucket + "/restores", request.encode()).status())
+        .isEqualTo(409);
   }
 
   @Test
@@ -1668,7 +1907,10 @@ class BucketAuthorizationIT {
   }
 
   private S3Client createKey(JsonObject request) {
-    var key = admin("POST", "/api/v1/keys", request);
+    return clientOf(admin("POST", "/api/v1/keys", request));
+  }
+
+  private S3Client clientOf(JsonObject key) {
     var credentials =
         AwsBasicCredentials.create(key.getString("access_key"), key.getString("secret_key"));
     clients.add(new NodeS3Client(node.s3Url(), StaticCredentialsProvider.create(credentials)));

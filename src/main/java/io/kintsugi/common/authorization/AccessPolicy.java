@@ -58,14 +58,25 @@ public final class AccessPolicy {
   /// buckets, whose names start with a dot, must be granted by name.
   private static boolean isGrantedByPrefix(Principal principal, GrantLevel level, String bucket) {
     for (var grant : principal.grants().entrySet()) {
-      var name = grant.getKey();
-      if (name.endsWith("*")
-          && bucket.regionMatches(0, name, 0, name.length() - 1)
-          && grant.getValue().includes(level)) {
+      if (coversByPrefix(grant.getKey(), bucket) && grant.getValue().includes(level)) {
         return true;
       }
     }
     return false;
+  }
+
+  private static boolean coversByPrefix(String name, String bucket) {
+    return name.endsWith("*") && bucket.regionMatches(0, name, 0, name.length() - 1);
+  }
+
+  /// Returns whether the credential has lost a grant for the bucket that was below this level.
+  static boolean exceedsFormerGrant(Principal principal, GrantLevel level, String bucket) {
+    var former = principal.formerGrants();
+    return former != null
+        && former.entrySet().stream()
+            .filter(
+                grant -> grant.getKey().equals(bucket) || coversByPrefix(grant.getKey(), bucket))
+            .anyMatch(grant -> !grant.getValue().includes(level));
   }
 
   private static boolean isGranted(Principal principal, GrantLevel level, String name) {

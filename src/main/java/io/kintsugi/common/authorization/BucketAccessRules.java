@@ -36,38 +36,29 @@ public final class BucketAccessRules {
   /// The name of a file that no policy singles out.
   private static final String TYPICAL_NAME = "~";
 
-  private final BucketAcl bucketAcl;
+  /// The documents that the bucket's owner sets, apart from the policy.
+  private record Settings(BucketAcl acl, ObjectOwnership ownership, PublicAccessBlock block) {}
+
+  /// What follows from the bucket's past.
+  private record History(AclGeneration generation, RestoredBucket restored) {}
+
+  /// What follows from replication. See [#withNamesOfPeers].
+  private record Site(
+      @Nullable Boolean namesPeers, boolean isReplica, @Nullable SiteClosure closure) {}
+
+  private final Settings settings;
   private final BucketPolicy policy;
-  private final ObjectOwnership ownership;
-  private final PublicAccessBlock block;
   private final boolean isTree;
-  private final @Nullable Boolean namesPeers;
-  private final boolean isReplica;
-  private final AclGeneration generation;
-  private final RestoredBucket restored;
-  private final @Nullable SiteClosure closure;
+  private final History history;
+  private final Site site;
 
   private BucketAccessRules(
-      BucketAcl bucketAcl,
-      BucketPolicy policy,
-      ObjectOwnership ownership,
-      PublicAccessBlock block,
-      boolean isTree,
-      @Nullable Boolean namesPeers,
-      boolean isReplica,
-      AclGeneration generation,
-      RestoredBucket restored,
-      @Nullable SiteClosure closure) {
-    this.closure = closure;
-    this.generation = generation;
-    this.restored = restored;
-    this.isReplica = isReplica;
-    this.isTree = isTree;
-    this.namesPeers = namesPeers;
-    this.bucketAcl = bucketAcl;
+      Settings settings, BucketPolicy policy, boolean isTree, History history, Site site) {
+    this.settings = settings;
     this.policy = policy;
-    this.ownership = ownership;
-    this.block = block;
+    this.isTree = isTree;
+    this.history = history;
+    this.site = site;
   }
 
   /// Uses the default for each part that is null.
@@ -77,22 +68,19 @@ public final class BucketAccessRules {
       @Nullable ObjectOwnership ownership,
       @Nullable PublicAccessBlock block) {
     return new BucketAccessRules(
-        requireNonNullElse(bucketAcl, BucketAcl.DEFAULT),
+        new Settings(
+            requireNonNullElse(bucketAcl, BucketAcl.DEFAULT),
+            requireNonNullElse(ownership, ObjectOwnership.OBJECT_WRITER),
+            requireNonNullElse(block, PublicAccessBlock.NONE)),
         requireNonNullElse(policy, BucketPolicy.EMPTY),
-        requireNonNullElse(ownership, ObjectOwnership.OBJECT_WRITER),
-        requireNonNullElse(block, PublicAccessBlock.NONE),
         false,
-        null,
-        false,
-        AclGeneration.FIRST,
-        RestoredBucket.NEVER,
-        null);
+        new History(AclGeneration.FIRST, RestoredBucket.NEVER),
+        new Site(null, false, null));
   }
 
   /// Returns these rules for a tree, where a Deny also covers the aliases of a key.
   public BucketAccessRules forTree() {
-    return new BucketAccessRules(
-        bucketAcl, policy, ownership, block, true, null, false, generation, restored, null);
+    return new BucketAccessRules(settings, policy, true, history, new Site(null, false, null));
   }
 
   /// If the rules came from another site, they allow nothing to this site's own users, who may have
@@ -101,71 +89,43 @@ public final class BucketAccessRules {
   /// @param value false if only the ACLs of some objects came from there, and null if nothing did
   public BucketAccessRules withNamesOfPeers(@Nullable Boolean value, boolean replica) {
     return new BucketAccessRules(
-        bucketAcl, policy, ownership, block, isTree, value, replica, generation, restored, closure);
+        settings, policy, isTree, history, new Site(value, replica, site.closure()));
   }
 
   /// Adds what follows from the bucket's past.
   public BucketAccessRules withHistory(AclGeneration current, RestoredBucket restoration) {
-    return new BucketAccessRules(
-        bucketAcl,
-        policy,
-        ownership,
-        block,
-        isTree,
-        namesPeers,
-        isReplica,
-        current,
-        restoration,
-        closure);
+    return new BucketAccessRules(settings, policy, isTree, new History(current, restoration), site);
   }
 
   public BucketAccessRules withClosure(@Nullable SiteClosure value) {
     return new BucketAccessRules(
-        bucketAcl,
-        policy,
-        ownership,
-        block,
-        isTree,
-        namesPeers,
-        isReplica,
-        generation,
-        restored,
-        value);
+        settings, policy, isTree, history, new Site(site.namesPeers(), site.isReplica(), value));
   }
 
   boolean isClosedByReplicationTo(Principal principal) {
     return principal.isSite()
-        ? closure != null
-        : closure == SiteClosure.CLOSED && principal.isReplicated();
+        ? site.closure() != null
+        : site.closure() == SiteClosure.CLOSED && principal.isReplicated();
   }
 
   private boolean isUnknownToAuthor(Principal principal, Map<String, String> attributes) {
-    return closure == SiteClosure.CLOSED
+    var namesPeers = site.namesPeers();
+    return site.closure() == SiteClosure.CLOSED
         || (namesPeers != null
             && (namesPeers || ImportAttributes.hasAclOfPeer(attributes))
-            && (principal.isAnonymous() ? isReplica : !principal.isReplicated()));
+            && (principal.isAnonymous() ? site.isReplica() : !principal.isReplicated()));
   }
 
   public BucketAccessRules withoutPolicy() {
-    return new BucketAccessRules(
-        bucketAcl,
-        BucketPolicy.EMPTY,
-        ownership,
-        block,
-        isTree,
-        namesPeers,
-        isReplica,
-        generation,
-        restored,
-        closure);
+    return new BucketAccessRules(settings, BucketPolicy.EMPTY, isTree, history, site);
   }
 
   public String owner() {
-    return bucketAcl.owner();
+    return settings.acl().owner();
   }
 
   public ObjectOwnership ownership() {
-    return ownership;
+    return settings.ownership();
   }
 
   public boolean hasPolicy() {
@@ -173,25 +133,27 @@ public final class BucketAccessRules {
   }
 
   public boolean blocks(PublicAccessBlock.Flag flag) {
-    return block.has(flag);
+    return settings.block().has(flag);
   }
 
   public boolean aclsEnabled() {
-    return ownership != ObjectOwnership.BUCKET_OWNER_ENFORCED;
+    return settings.ownership() != ObjectOwnership.BUCKET_OWNER_ENFORCED;
   }
 
   /// Returns the generation whose public entries apply, or null if none do.
   public @Nullable AclGeneration publicAclGeneration() {
-    return aclsEnabled() && !blocks(PublicAccessBlock.Flag.IGNORE_PUBLIC_ACLS) ? generation : null;
+    return aclsEnabled() && !blocks(PublicAccessBlock.Flag.IGNORE_PUBLIC_ACLS)
+        ? history.generation()
+        : null;
   }
 
   /// Returns whether only administrators can use the bucket since its restore.
   public boolean isClosed() {
-    return restored.closed();
+    return history.restored().closed();
   }
 
   boolean isClosedTo(Principal principal) {
-    return restored.isClosedTo(principal);
+    return history.restored().isClosedTo(principal);
   }
 
   /// Leaves out the ACLs of objects.
@@ -201,7 +163,7 @@ public final class BucketAccessRules {
 
   /// Returns whether the policy is public, and no public access block cancels that.
   public boolean isOpenedByPolicy() {
-    return policy.isPublic() && !block.has(PublicAccessBlock.Flag.RESTRICT_PUBLIC_BUCKETS);
+    return policy.isPublic() && !blocks(PublicAccessBlock.Flag.RESTRICT_PUBLIC_BUCKETS);
   }
 
   /// Throws INVALID_REQUEST if a new block forbids public policies, yet would put one into force.
@@ -222,18 +184,20 @@ public final class BucketAccessRules {
   }
 
   public AccessControlList acl() {
-    return aclsEnabled() ? inEffect(bucketAcl.acl()) : AccessControlList.ownerOnly(owner());
+    return aclsEnabled() ? inEffect(settings.acl().acl()) : AccessControlList.ownerOnly(owner());
   }
 
   private AccessControlList inEffect(AccessControlList stored) {
     return publicAclGeneration() == null
         ? stored.withoutPublicEntries()
-        : generation.fromStored(stored);
+        : history.generation().fromStored(stored);
   }
 
   /// Returns the form in which a new ACL is stored. It lacks the entries that would be ignored.
   public AccessControlList toStored(AccessControlList acl) {
-    return publicAclGeneration() == null ? acl.withoutPublicEntries() : generation.toStored(acl);
+    return publicAclGeneration() == null
+        ? acl.withoutPublicEntries()
+        : history.generation().toStored(acl);
   }
 
   /// Returns the owner of an object.
@@ -347,7 +311,7 @@ public final class BucketAccessRules {
   private Match deniesToCaller(
       CallerRules caller, AccessRequest request, @Nullable Map<String, String> tags) {
     var result = caller.denies(request, tags, isTree);
-    for (var name : restored.formerNames()) {
+    for (var name : history.restored().formerNames()) {
       result = result.or(caller.denies(request.withBucket(name), tags, isTree));
     }
     return result;
@@ -442,7 +406,9 @@ public final class BucketAccessRules {
     var caller = CallerRules.of(request.principal());
     return policy.mayDenyUnder(request)
         || caller.mayDenyUnder(request)
-        || restored.formerNames().stream().map(request::withBucket).anyMatch(caller::mayDenyUnder);
+        || history.restored().formerNames().stream()
+            .map(request::withBucket)
+            .anyMatch(caller::mayDenyUnder);
   }
 
   /// Returns whether a Deny covers a file that the key of a tree leads to through a symbolic link.
@@ -472,7 +438,7 @@ public final class BucketAccessRules {
   private boolean isRestricted(AccessRequest request) {
     return isUnknownToAuthor(request.principal(), Map.of())
         || (policy.isPublic()
-            && block.has(PublicAccessBlock.Flag.RESTRICT_PUBLIC_BUCKETS)
+            && blocks(PublicAccessBlock.Flag.RESTRICT_PUBLIC_BUCKETS)
             && !hasGrant(request));
   }
 
@@ -518,8 +484,8 @@ public final class BucketAccessRules {
             entry -> entry.includes(required) && applies(entry.grantee(), resourceOwner, request));
   }
 
-  /// An entry for a user does not extend a grant for the bucket, and an owner's entry is only a
-  /// record of ownership.
+  /// An entry for a user does not extend a grant for the bucket, even after that has been removed.
+  /// An owner's entry is only a record of ownership.
   private boolean applies(String grantee, String resourceOwner, AccessRequest request) {
     var principal = request.principal();
     return switch (grantee) {
@@ -529,7 +495,9 @@ public final class BucketAccessRules {
           grantee.equals(request.user())
               && !grantee.equals(resourceOwner)
               && !grantee.equals(owner())
-              && !hasGrant(request);
+              && !hasGrant(request)
+              && !AccessPolicy.exceedsFormerGrant(
+                  principal, request.action().level(), request.bucket());
     };
   }
 }

@@ -66,6 +66,11 @@ public final class BucketPolicy {
         .toList();
   }
 
+  /// Returns whether an Allow statement names the bucket without a wildcard.
+  public boolean allowsByName(String bucket) {
+    return allowStatements().stream().anyMatch(allow -> allow.bucketNames("").contains(bucket));
+  }
+
   PolicyStatement.Match allows(AccessRequest request, @Nullable Map<String, String> tags) {
     return matchAny(allowStatements(), request, tags, null);
   }

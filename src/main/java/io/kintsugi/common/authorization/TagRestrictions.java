@@ -6,14 +6,19 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /// Compares sets of tags by what policies make of them, so that a restore undoes no restriction.
 ///
 /// One set *opens* an object more than another if only it meets the tag conditions of some Allow
 /// statement, or only the other meets those of some Deny statement.
+///
+/// Users write the policies of their own keys. What such a policy asks for therefore never undoes a
+/// restriction of the bucket's policy or of a named one.
 @Pure
 public final class TagRestrictions {
   private record TagTest(boolean allow, List<PolicyCondition> conditions) {
@@ -27,22 +32,42 @@ public final class TagRestrictions {
     }
   }
 
-  private final List<TagTest> tests;
-  private final Set<String> testedKeys = new TreeSet<>();
+  /// The tests by rank: those of the shared policies, then the Deny statements of single keys, and
+  /// then their Allow statements.
+  private final List<List<TagTest>> ranks;
 
-  public TagRestrictions(List<BucketPolicy> policies) {
-    tests =
-        policies.stream()
-            .flatMap(p -> Stream.concat(p.allowStatements().stream(), p.denyStatements().stream()))
-            .map(statement ->
-                new TagTest(
-                    statement.allow(),
-                    statement.conditions().stream()
-                        .filter(PolicyCondition::usesExistingTag)
-                        .toList()))
-            .filter(test -> !test.conditions().isEmpty())
-            .toList();
-    tests.forEach(test -> test.conditions().forEach(c -> testedKeys.add(tagOf(c))));
+  private final Set<String> sharedKeys;
+  private final Set<String> testedKeys;
+
+  /// @param shared the policy of the bucket and the named access policies
+  /// @param ofKeys the policies of single keys and tokens
+  public TagRestrictions(List<BucketPolicy> shared, List<BucketPolicy> ofKeys) {
+    var byEffect = testsOf(ofKeys).stream().collect(Collectors.partitioningBy(TagTest::allow));
+    ranks =
+        List.of(
+            testsOf(shared),
+            byEffect.getOrDefault(false, List.of()),
+            byEffect.getOrDefault(true, List.of()));
+    sharedKeys = keysOf(ranks.getFirst().stream());
+    testedKeys = keysOf(ranks.stream().flatMap(List::stream));
+  }
+
+  private static List<TagTest> testsOf(List<BucketPolicy> policies) {
+    return policies.stream()
+        .flatMap(p -> Stream.concat(p.allowStatements().stream(), p.denyStatements().stream()))
+        .map(statement ->
+            new TagTest(
+                statement.allow(),
+                statement.conditions().stream().filter(PolicyCondition::usesExistingTag).toList()))
+        .filter(test -> !test.conditions().isEmpty())
+        .toList();
+  }
+
+  private static Set<String> keysOf(Stream<TagTest> tests) {
+    return tests
+        .flatMap(test -> test.conditions().stream())
+        .map(TagRestrictions::tagOf)
+        .collect(Collectors.toCollection(TreeSet::new));
   }
 
   private static String tagOf(PolicyCondition condition) {
@@ -52,13 +77,35 @@ public final class TagRestrictions {
   /// Returns the tags for restored data that has had other tags since. If the old ones would open
   /// anything again, those that policies test stay as they were last.
   public Map<String, String> afterRetagging(Map<String, String> old, Map<String, String> latest) {
-    return opensMore(old, latest) ? take(old, latest, testedKeys) : old;
+    var shared = ranks.getFirst();
+    var result = opensMore(shared, old, latest) ? take(old, latest, sharedKeys) : old;
+    if (opensMore(result, latest)) {
+      for (var key : differingKeys(result, latest)) {
+        var next = take(result, latest, List.of(key));
+        result = opensMore(shared, next, result) ? result : next;
+      }
+    }
+    return result;
+  }
+
+  private List<String> differingKeys(Map<String, String> tags, Map<String, String> other) {
+    return testedKeys.stream()
+        .filter(key -> !Objects.equals(tags.get(key), other.get(key)))
+        .toList();
   }
 
   /// Returns the tags for restored data that other content has replaced. It takes those tags of
   /// that content which only restrict, because an attacker may have written it.
   public Map<String, String> afterOverwrite(Map<String, String> old, Map<String, String> latest) {
-    var keys = testedKeys.stream().filter(latest::containsKey).toList();
+    var result = old;
+    for (var tested : List.of(sharedKeys, testedKeys)) {
+      result = takeStricter(result, latest, tested.stream().filter(latest::containsKey).toList());
+    }
+    return result;
+  }
+
+  private Map<String, String> takeStricter(
+      Map<String, String> old, Map<String, String> latest, List<String> keys) {
     var result = stricter(old, take(old, latest, keys));
     for (var key : keys) {
       result = stricter(result, take(result, latest, List.of(key)));
@@ -79,7 +126,15 @@ public final class TagRestrictions {
   }
 
   private Map<String, String> stricter(Map<String, String> present, Map<String, String> other) {
-    return opensMore(present, other) && !opensMore(other, present) ? other : present;
+    for (var tests : ranks) {
+      if (opensMore(tests, other, present)) {
+        return present;
+      }
+      if (opensMore(tests, present, other)) {
+        return other;
+      }
+    }
+    return present;
   }
 
   private static Map<String, String> take(
@@ -89,8 +144,13 @@ public final class TagRestrictions {
     return result;
   }
 
-  /// A condition can compare a tag with the caller's name, so each value is tried as that name.
   private boolean opensMore(Map<String, String> tags, Map<String, String> other) {
+    return ranks.stream().anyMatch(tests -> opensMore(tests, tags, other));
+  }
+
+  /// A condition can compare a tag with the caller's name, so each value is tried as that name.
+  private static boolean opensMore(
+      List<TagTest> tests, Map<String, String> tags, Map<String, String> other) {
     if (tags.equals(other)) {
       return false;
     }

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNullElse;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import java.util.Objects;
 import java.util.Set;
@@ -18,8 +19,14 @@ public final class WiderRules {
   private WiderRules() {}
 
   /// A null text stands for no document.
+  ///
+  /// @param block the bucket's public access block
   public static boolean widens(
-      BucketDocumentKind kind, @Nullable String before, @Nullable String after) {
+      String bucket,
+      BucketDocumentKind kind,
+      @Nullable String before,
+      @Nullable String after,
+      @Nullable String block) {
     if (Objects.equals(before, after)) {
       return false;
     }
@@ -27,16 +34,31 @@ public final class WiderRules {
       return switch (kind) {
         case POLICY ->
             !statements(before, true).containsAll(statements(after, true))
-                || !statements(after, false).containsAll(statements(before, false));
+                || !statements(after, false).containsAll(statements(before, false))
+                || endsRestriction(bucket, before, after, block);
         case ACL -> !grants(before).containsAll(grants(after));
         case PUBLIC_ACCESS_BLOCK -> before != null && !flags(after).containsAll(flags(before));
         case OWNERSHIP -> ObjectOwnership.BUCKET_OWNER_ENFORCED.wireName().equals(before);
         default -> false;
       };
-    } catch (IllegalArgumentException | IndexOutOfBoundsException | ClassCastException _) {
+    } catch (IllegalArgumentException
+        | IndexOutOfBoundsException
+        | ClassCastException
+        | KintsugiException _) {
       // A malformed document must stay replaceable.
       return true;
     }
+  }
+
+  /// `RestrictPublicBuckets` cancels all Allow statements of a policy, but only while it is public.
+  private static boolean endsRestriction(
+      String bucket, @Nullable String before, @Nullable String after, @Nullable String block) {
+    return before != null
+        && after != null
+        && flags(block).contains(PublicAccessBlock.Flag.RESTRICT_PUBLIC_BUCKETS)
+        && !statements(after, true).isEmpty()
+        && BucketPolicyParser.parse(bucket, before).isPublic()
+        && !BucketPolicyParser.parse(bucket, after).isPublic();
   }
 
   /// The version of a policy decides only whether its variables are replaced.

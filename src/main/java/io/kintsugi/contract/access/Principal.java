@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 /// @param policies null if no access policy applies
 /// @param spelling the access key that the user is named after, if it differs from the name
 /// @param reach null unless the identity is shared with another site
+/// @param formerGrants those that the credential has lost, or null. They allow nothing.
 public record Principal(
     String user,
     String credentialId,
@@ -25,7 +26,8 @@ public record Principal(
     boolean unconfirmed,
     @Nullable CallerPolicies policies,
     @Nullable String spelling,
-    @Nullable SiteReach reach) {
+    @Nullable SiteReach reach,
+    @Nullable Map<String, GrantLevel> formerGrants) {
   /// The regular expression for the name of a user.
   public static final String USER_NAME_SYNTAX = "[a-z0-9][a-z0-9._@-]{0,63}";
 
@@ -58,6 +60,7 @@ public record Principal(
     permissions = List.copyOf(permissions);
     grants = Map.copyOf(grants);
     policies = CallerPolicies.NONE.equals(policies) ? null : policies;
+    formerGrants = formerGrants == null || formerGrants.isEmpty() ? null : Map.copyOf(formerGrants);
   }
 
   public Principal(
@@ -66,12 +69,21 @@ public record Principal(
       List<Permission> permissions,
       Map<String, GrantLevel> grants,
       @Nullable Instant expires) {
-    this(user, credentialId, permissions, grants, expires, false, null, null, null);
+    this(user, credentialId, permissions, grants, expires, false, null, null, null, null);
   }
 
   public Principal withUnconfirmed(boolean value) {
     return new Principal(
-        user, credentialId, permissions, grants, expires, value, policies, spelling, reach);
+        user,
+        credentialId,
+        permissions,
+        grants,
+        expires,
+        value,
+        policies,
+        spelling,
+        reach,
+        formerGrants);
   }
 
   public Principal withSpelling(@Nullable String value) {
@@ -84,7 +96,8 @@ public record Principal(
         unconfirmed,
         policies,
         user.equals(value) ? null : value,
-        reach);
+        reach,
+        formerGrants);
   }
 
   /// Returns the value of `aws:username`: the name under which the user was created.
@@ -94,7 +107,16 @@ public record Principal(
 
   public Principal withPermissions(List<Permission> value) {
     return new Principal(
-        user, credentialId, value, grants, expires, unconfirmed, policies, spelling, reach);
+        user,
+        credentialId,
+        value,
+        grants,
+        expires,
+        unconfirmed,
+        policies,
+        spelling,
+        reach,
+        formerGrants);
   }
 
   /// Replaces the policies of the user and the user's groups.
@@ -118,7 +140,16 @@ public record Principal(
 
   private Principal withPolicies(CallerPolicies value) {
     return new Principal(
-        user, credentialId, permissions, grants, expires, unconfirmed, value, spelling, reach);
+        user,
+        credentialId,
+        permissions,
+        grants,
+        expires,
+        unconfirmed,
+        value,
+        spelling,
+        reach,
+        formerGrants);
   }
 
   public CallerPolicies policiesOrNone() {
@@ -131,7 +162,16 @@ public record Principal(
 
   public Principal withCredentialId(String value) {
     return new Principal(
-        user, value, permissions, grants, expires, unconfirmed, policies, spelling, reach);
+        user,
+        value,
+        permissions,
+        grants,
+        expires,
+        unconfirmed,
+        policies,
+        spelling,
+        reach,
+        formerGrants);
   }
 
   /// Returns the built-in user with all rights.
@@ -156,7 +196,30 @@ public record Principal(
 
   public Principal withReach(@Nullable SiteReach value) {
     return new Principal(
-        user, credentialId, permissions, grants, expires, unconfirmed, policies, spelling, value);
+        user,
+        credentialId,
+        permissions,
+        grants,
+        expires,
+        unconfirmed,
+        policies,
+        spelling,
+        value,
+        formerGrants);
+  }
+
+  public Principal withFormerGrants(Map<String, GrantLevel> value) {
+    return new Principal(
+        user,
+        credentialId,
+        permissions,
+        grants,
+        expires,
+        unconfirmed,
+        policies,
+        spelling,
+        reach,
+        value);
   }
 
   public boolean reaches(String bucket, boolean isTree) {

@@ -109,13 +109,33 @@ public final class SiteAccessContract {
   /// A user's value of `aws:username` and quota. A null limit is none.
   public record SharedUser(String spelling, @Nullable Long maxBytes, @Nullable Long maxBuckets) {}
 
+  /// An S3 key. Its former grants are those that it has lost, or null.
   public record SharedKey(
       String secret,
       String description,
       Map<String, GrantLevel> grants,
-      @Nullable Instant expires) {
+      @Nullable Instant expires,
+      @Nullable Map<String, GrantLevel> formerGrants) {
     public SharedKey {
       grants = Map.copyOf(grants);
+      formerGrants =
+          formerGrants == null || formerGrants.isEmpty() ? null : Map.copyOf(formerGrants);
+    }
+
+    public SharedKey(
+        String secret,
+        String description,
+        Map<String, GrantLevel> grants,
+        @Nullable Instant expires) {
+      this(secret, description, grants, expires, null);
+    }
+
+    /// Leaves out the former grants, of which each site can know more than the other.
+    public boolean isSameAs(@Nullable SharedKey other) {
+      return other != null
+          && equals(
+              new SharedKey(
+                  other.secret, other.description, other.grants, other.expires, formerGrants));
     }
 
     @Override

@@ -125,7 +125,8 @@ public final class CatalogContract {
   }
 
   /// Creates a bucket. Fails with CONFLICT (`what=bucket`) if the name is taken, and with
-  /// QUOTA_EXCEEDED (`quota=buckets`) if the owner has too many.
+  /// QUOTA_EXCEEDED (`quota=buckets`) if the owner has too many. Fails with FORBIDDEN if others
+  /// still have rights for another owner's bucket of this name.
   ///
   /// @param layout null selects the default for the number of origins (1: 1+0, 2: 1+1, 3: 2+1, 4:
   ///   2+2, 5: 3+2, 6 and 7: 4+2, 8 or more: 6+2); in a cluster, one that survives the loss of a
@@ -323,7 +324,13 @@ public final class CatalogContract {
 
   /// Deletes a bucket and aborts its open multipart uploads. Fails with CONFLICT
   /// (`what=bucket-not-empty`) if it contains any version or delete marker.
-  public record DeleteBucket(String name) {}
+  ///
+  /// @param deleter the user who asks for it; null for an administrator
+  public record DeleteBucket(String name, @Nullable String deleter) {
+    public DeleteBucket(String name) {
+      this(name, null);
+    }
+  }
 
   /// Opens a write session.
   ///

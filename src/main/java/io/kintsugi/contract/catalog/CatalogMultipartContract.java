@@ -7,6 +7,7 @@ import io.kintsugi.contract.model.checksum.ObjectChecksum;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.model.shard.Segment;
+import io.kintsugi.contract.tree.TreeWriteContract.CopiedEntry;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
@@ -25,6 +26,10 @@ public final class CatalogMultipartContract {
   public static final RpcMethod<FindUpload, UploadLocation> LOCATE_STAGED_UPLOAD =
       new RpcMethod<>(
           "catalog.call.locate-staged-upload.v1", FindUpload.class, UploadLocation.class);
+
+  /// Notes that a part of an upload to a tree is copied from a file of a tree.
+  public static final RpcMethod<RecordOriginal, EmptyResponse> RECORD_ORIGINAL =
+      new RpcMethod<>("catalog.call.record-original.v1", RecordOriginal.class, EmptyResponse.class);
 
   public static final RpcMethod<CommitPart, Part> COMMIT_PART =
       new RpcMethod<>("catalog.call.commit-part.v1", CommitPart.class, Part.class);
@@ -61,7 +66,11 @@ public final class CatalogMultipartContract {
   /// Where the catalog keeps an upload.
   ///
   /// @param assembledEtag that of the object, if the upload is completed and waits for its tree
-  public record UploadLocation(String bucket, String key, @Nullable String assembledEtag) {}
+  /// @param original the file that its parts were copied from, if any
+  public record UploadLocation(
+      String bucket, String key, @Nullable String assembledEtag, @Nullable CopiedEntry original) {}
+
+  public record RecordOriginal(String uploadId, CopiedEntry original) {}
 
   /// Commits a part, replacing any part with the same number. Idempotent by the write id of the
   /// first segment. Fails with CONFLICT (`what=session`) if the session cannot commit it.

@@ -89,7 +89,10 @@ public final class TreeWriteContract {
   }
 
   /// The source of a copy.
-  public record CopiedEntry(String bucket, String key) {}
+  public record CopiedEntry(String bucket, String key) {
+    /// Stands for several files, whose copy is private.
+    public static final CopiedEntry SEVERAL = new CopiedEntry("", "");
+  }
 
   /// Request to replace the content type, headers and user metadata of a file.
   ///

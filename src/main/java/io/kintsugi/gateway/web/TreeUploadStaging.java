@@ -137,7 +137,8 @@ public final class TreeUploadStaging {
                               info,
                               sink.offer(),
                               caller,
-                              BucketEventType.COMPLETE_UPLOAD);
+                              BucketEventType.COMPLETE_UPLOAD,
+                              at.original());
                       var stored =
                           env.bus().requestWithBody(sink, TreeWriteContract.PUT_ENTRY, request);
                       new ChecksumCalculator(env, null)

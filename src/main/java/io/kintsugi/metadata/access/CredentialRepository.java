@@ -39,7 +39,7 @@ final class CredentialRepository {
   /// grants come as an array.
   static final String LIST_COLUMNS =
       "c.id, kind, user_name, description, secret, permissions, created, expires, policy, c.disabled,"
-          + " c.shared, lineage, ARRAY(SELECT value || ' ' || key FROM jsonb_each_text(grants)) AS grants";
+          + " c.shared, lineage, former_grants, ARRAY(SELECT value || ' ' || key FROM jsonb_each_text(grants)) AS grants";
 
   /// What a client presents: the hash of a token, or an access key.
   private static final String NAME = "CASE kind WHEN 'token' THEN secret ELSE id END";
@@ -237,21 +237,29 @@ final class CredentialRepository {
   }
 
   static StoredCredential toStored(Row row) {
-    return new StoredCredential(toCredential(row), row.getString("secret"), SharingState.read(row));
+    return new StoredCredential(
+        toCredential(row),
+        row.getString("secret"),
+        SharingState.read(row),
+        readGrants(row, "former_grants"));
   }
 
-  private static Credential toCredential(Row row) {
+  private static Map<String, GrantLevel> readGrants(Row row, String column) {
     var grants = new HashMap<String, GrantLevel>();
-    if (row.getValue("grants") instanceof JsonObject json) {
+    if (row.getValue(column) instanceof JsonObject json) {
       for (var name : json.fieldNames()) {
         grants.put(name, LabeledEnum.parse(GrantLevel.class, json.getString(name)));
       }
-    } else {
-      for (var grant : row.getArrayOfStrings("grants")) {
+    } else if (row.getValue(column) instanceof String[] pairs) {
+      for (var grant : pairs) {
         var parts = grant.split(" ", 2);
         grants.put(parts[1], LabeledEnum.parse(GrantLevel.class, parts[0]));
       }
     }
+    return grants;
+  }
+
+  private static Credential toCredential(Row row) {
     var expires = row.getOffsetDateTime("expires");
     var lineage = CredentialLineage.read(row);
     return new Credential(
@@ -260,7 +268,7 @@ final class CredentialRepository {
         row.getString("user_name"),
         row.getString("description"),
         UserRepository.readPermissions(row),
-        grants,
+        readGrants(row, "grants"),
         row.getOffsetDateTime("created").toInstant(),
         expires == null ? null : expires.toInstant(),
         row.getString("policy"),
@@ -268,7 +276,7 @@ final class CredentialRepository {
         lineage.isEmpty() ? null : lineage.getLast());
   }
 
-  private static JsonObject toJson(Map<String, GrantLevel> grants) {
+  static JsonObject toJson(Map<String, GrantLevel> grants) {
     var json = new JsonObject();
     grants.forEach((bucket, level) -> json.put(bucket, level.label()));
     return json;

@@ -176,7 +176,7 @@ final class CredentialResolver {
             throw new RefusedCredential(credential.user(), credential.id(), state)
                 .attachTo(unknown());
           }
-          return rights.applyTo(credential.toPrincipal());
+          return rights.applyTo(credential.toPrincipal().withFormerGrants(stored.formerGrants()));
         });
   }
 

@@ -279,7 +279,7 @@ record SharedIdentityPlan(
     return one.disabled() == other.disabled()
         && one.uses().equals(other.uses())
         && Objects.equals(one.document(), other.document())
-        && Objects.equals(one.key(), other.key());
+        && (one.key() == null ? other.key() == null : one.key().isSameAs(other.key()));
   }
 
   /// Returns whether this is an unrestricted key of the built-in user, such as the initial one.

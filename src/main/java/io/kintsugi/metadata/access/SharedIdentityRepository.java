@@ -2,6 +2,7 @@ package io.kintsugi.metadata.access;
 
 import static io.kintsugi.metadata.access.SharedIdentityPlan.nameOf;
 import static java.util.Objects.requireNonNull;
+import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.contract.access.AccessContract.Credential;
 import io.kintsugi.contract.access.AccessContract.IssuedCredential;
@@ -22,6 +23,7 @@ import io.kintsugi.metadata.access.SharedIdentityPlan.StoredIdentity;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import java.time.ZoneOffset;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -94,7 +96,9 @@ record SharedIdentityRepository(
             || !AccessSyntax.isAccessKey(key.id())
             || !issuer.isUsable(stored);
     var secret = withheld ? "" : issuer.decryptS3Secret(stored);
-    var details = new SharedKey(secret, key.description(), key.grants(), key.expires());
+    var details =
+        new SharedKey(
+            secret, key.description(), key.grants(), key.expires(), stored.formerGrants());
     var user = List.of("user/" + key.user());
     var identity =
         new SharedIdentity("key/" + key.id(), key.disabled(), user, key.policy(), null, details);
@@ -175,10 +179,15 @@ record SharedIdentityRepository(
             disabled,
             null);
     var stored = issuer.protect(new IssuedCredential(credential, key.secret()));
+    var former = new HashMap<>(requireNonNullElse(key.formerGrants(), Map.of()));
+    former.keySet().removeIf(name -> !AccessSyntax.isGrantTarget(name));
+    var setState =
+        "UPDATE credential SET disabled = $2,"
+            + " former_grants = nullif(coalesce(former_grants, '{}') || $3, '{}') WHERE id = $1";
     return endLogin(tx, id, key.secret())
         .compose(_ -> CredentialRepository.tryInsert(tx, stored))
         .compose(_ -> CredentialRepository.update(tx, stored))
-        .compose(_ -> tx.query("UPDATE credential SET disabled = $2 WHERE id = $1", id, disabled));
+        .compose(_ -> tx.query(setState, id, disabled, CredentialRepository.toJson(former)));
   }
 
   /// A secret that the other site has chosen must not become a password here.

@@ -16,7 +16,8 @@ class RestrictionHistoryTest {
           List.of(
               policyOnTag("Deny", "class", "secret"),
               policyOnTag("Allow", "public", "yes"),
-              policyOnTag("Allow", "for", "${aws:username}")));
+              policyOnTag("Allow", "for", "${aws:username}")),
+          List.of());
 
   private static BucketPolicy policyOnTag(String effect, String key, String value) {
     return BucketPolicyParser.parseAccessPolicy(
@@ -25,6 +26,22 @@ class RestrictionHistoryTest {
          "Resource": "*", "Condition": {"StringEquals": {"s3:ExistingObjectTag/%s": "%s"}}}}
         """
             .formatted(effect, key, value));
+  }
+
+  @Test
+  void policyOfAKeyAddsRestrictionsButUndoesNoSharedOne() {
+    var tags =
+        new TagRestrictions(
+            List.of(policyOnTag("Deny", "class", "secret"), policyOnTag("Allow", "public", "yes")),
+            List.of(
+                policyOnTag("Allow", "class", "secret"),
+                policyOnTag("Deny", "public", "yes"),
+                policyOnTag("Deny", "level", "high")));
+    var latest = Map.of("class", "secret", "public", "yes", "level", "high");
+
+    assertThat(tags.afterOverwrite(Map.of(), latest)).containsOnlyKeys("class", "level");
+    assertThat(tags.afterRetagging(Map.of(), Map.of("public", "yes", "level", "high")))
+        .containsOnlyKeys("level");
   }
 
   @ParameterizedTest

@@ -217,10 +217,10 @@ public final class BucketHandlers {
   }
 
   public Future<Void> delete(S3RequestContext context, String bucket) {
-    return requireMayDropQuota(context.authenticated().principal(), bucket)
-        .compose(_ ->
-            env.bus()
-                .request(CatalogContract.DELETE_BUCKET, new CatalogContract.DeleteBucket(bucket)))
+    var principal = context.authenticated().principal();
+    var request = new CatalogContract.DeleteBucket(bucket, AccessPolicy.quotaOwner(principal));
+    return requireMayDropQuota(principal, bucket)
+        .compose(_ -> env.bus().request(CatalogContract.DELETE_BUCKET, request))
         .onSuccess(_ -> context.exchange().respond(204))
         .mapEmpty();
   }

@@ -2,13 +2,17 @@ package io.kintsugi.gateway.s3.tree;
 
 import io.kintsugi.common.checksum.ChecksumCalculator;
 import io.kintsugi.common.encryption.EncryptionMetadata;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.CheckCopyTags;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.model.checksum.ChecksumAlgorithm;
 import io.kintsugi.contract.model.checksum.ObjectChecksum;
 import io.kintsugi.contract.model.object.ByteRange;
 import io.kintsugi.contract.model.object.ChecksumScheme;
+import io.kintsugi.contract.model.object.FormerAccess;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.StoredHeaders;
+import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.tree.TreeContract.Entry;
 import io.kintsugi.contract.tree.TreeWriteContract;
@@ -37,6 +41,7 @@ import io.kintsugi.gateway.s3.protocol.S3RequestHead;
 import io.kintsugi.gateway.s3.protocol.XmlWriter;
 import io.kintsugi.gateway.web.DownloadWindow;
 import io.vertx.core.Future;
+import java.util.Map;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -79,6 +84,7 @@ public final class TreeCopyHandlers {
             : transfer(
                 context,
                 source,
+                copy.bucket(),
                 ByteRange.ALL,
                 options::algorithmToCompute,
                 (opened, sink) -> writeTarget(context, copy, info, opened, sink));
@@ -185,16 +191,51 @@ public final class TreeCopyHandlers {
             .request(
                 CatalogMultipartContract.FIND_UPLOAD,
                 new CatalogMultipartContract.FindUpload(bucket, key, copy.uploadId()))
+            .compose(upload -> recordOriginal(copy).map(upload))
             .compose(upload -> {
               var scheme = ChecksumScheme.fromHeaders(upload.info().headers());
               return transfer(
                   context,
                   copy.source(),
+                  copy.bucket(),
                   range,
                   _ -> scheme == null ? null : scheme.algorithm(),
                   (opened, sink) -> writePart(context, upload, copy.number(), opened, sink));
             });
     return keepAlive.respond(context.exchange(), copied);
+  }
+
+  /// The file gets its permissions when the upload is completed.
+  private Future<?> recordOriginal(S3Operation.UploadPartCopy copy) {
+    var source = copy.source();
+    return treeBuckets.contains(source.bucket()) && treeBuckets.contains(copy.bucket())
+        ? env.bus()
+            .request(
+                CatalogMultipartContract.RECORD_ORIGINAL,
+                new CatalogMultipartContract.RecordOriginal(
+                    copy.uploadId(), new CopiedEntry(source.bucket(), source.key())))
+        : Future.succeededFuture();
+  }
+
+  /// The files of a tree have no tags. A source that has some is an object, so the target is a
+  /// tree.
+  private Future<?> requireNoRestrictingTags(String target, ObjectInfo source) {
+    var tags = VersionAttributes.tags(source.attributes());
+    var formerTags = FormerAccess.tagsOf(source.attributes());
+    if (tags.isEmpty() && formerTags.isEmpty()) {
+      return Future.succeededFuture();
+    }
+    return env.bus()
+        .request(
+            CatalogAttributeContract.CHECK_COPY_TAGS,
+            new CheckCopyTags(target, Map.of(), tags, formerTags))
+        .compose(checked ->
+            checked.lacksRestriction()
+                ? Future.failedFuture(
+                    S3GatewayException.accessDenied(
+                        "The source has a tag by which a policy restricts it, and the files of a tree have no"
+                            + " tags. Copy it to a bucket, or remove the tag first."))
+                : Future.succeededFuture());
   }
 
   private Future<XmlWriter> writePart(
@@ -222,6 +263,7 @@ public final class TreeCopyHandlers {
   private Future<XmlWriter> transfer(
       S3RequestContext context,
       CopySource source,
+      String targetBucket,
       ByteRange range,
       Function<ObjectInfo, @Nullable ChecksumAlgorithm> algorithmForSource,
       BiFunction<ObjectContract.ObjectOpened, ByteStreamSink, Future<XmlWriter>> store) {
@@ -245,6 +287,8 @@ public final class TreeCopyHandlers {
                         window.source().ticket(),
                         customerKey,
                         context.caller()))
+                .compose(
+                    opened -> requireNoRestrictingTags(targetBucket, opened.info()).map(opened))
                 .compose(opened -> {
                   CopyHandlers.requireSourceConditions(context.head(), opened.info());
                   range.requireWithin(opened.info().sizeBytes());

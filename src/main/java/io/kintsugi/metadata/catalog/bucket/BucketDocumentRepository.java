@@ -95,6 +95,8 @@ public final class BucketDocumentRepository {
   private static final String INSERT_IF_ABSENT = INSERT + " DO NOTHING";
   private static final String LOCK_DOCUMENT =
       "SELECT content FROM bucket_document WHERE bucket = $1 AND kind = $2 FOR UPDATE";
+  private static final String FIND_BLOCK =
+      "SELECT content FROM bucket_document WHERE bucket = $1 AND kind = 'public-access-block'";
 
   private static final String DELETE_ALL =
       """
@@ -244,11 +246,18 @@ public final class BucketDocumentRepository {
       SetBucketDocument request,
       List<BucketDocumentSet> changes) {
     var kind = request.kind().storedName();
-    return Database.run(tx, LOCK_DOCUMENT, request.bucket(), kind)
-        .compose(rows -> {
-          var before = rows.size() == 0 ? null : rows.iterator().next().getString(0);
-          return env.compute(() -> WiderRules.widens(request.kind(), before, request.content()));
-        })
+    var bucket = request.bucket();
+    var before = Database.run(tx, LOCK_DOCUMENT, bucket, kind);
+    var block = Database.run(tx, FIND_BLOCK, bucket);
+    return Future.all(before, block)
+        .compose(_ ->
+            env.compute(() ->
+                WiderRules.widens(
+                    bucket,
+                    request.kind(),
+                    contentOf(before.result()),
+                    request.content(),
+                    contentOf(block.result()))))
         .map(wider ->
             changes.stream()
                 .map(each -> each.wideningIf(wider && each.kind().equals(kind)))
@@ -256,6 +265,10 @@ public final class BucketDocumentRepository {
         .compose(marked ->
             SequentialFutures.forEach(marked, change -> recordWidening(tx, change, null))
                 .map(marked));
+  }
+
+  private static @Nullable String contentOf(RowSet<Row> rows) {
+    return rows.size() == 0 ? null : rows.iterator().next().getString(0);
   }
 
   /// Notes the time of a change that widens access, for later restores.

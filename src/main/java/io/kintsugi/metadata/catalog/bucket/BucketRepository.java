@@ -137,6 +137,7 @@ public final class BucketRepository {
             .compose(layout -> insert(tx, request, layout, bucketClass))
             .map(rows -> requireInserted(rows, request.name()))
             .compose(row -> SiteWriteFence.pass(tx, request.name(), byReplication).map(row))
+            .compose(row -> FormerBucketRights.requireNone(env, tx, request).map(row))
             .compose(row -> BucketDocumentRepository.adoptNames(tx, request.name()).map(row))
             .compose(row ->
                 row.getValue("soft_delete_seconds") == null
@@ -346,16 +347,18 @@ public final class BucketRepository {
     var name = requireStorableName(request.name());
     return SequentialFutures.repeat(() ->
             db.inTransaction(tx -> MultipartUploadRepository.abortExcess(tx, name, byReplication)))
-        .compose(_ -> db.inTransaction(tx -> lockAndDelete(tx, name, byReplication)));
+        .compose(
+            _ -> db.inTransaction(tx -> lockAndDelete(tx, name, request.deleter(), byReplication)));
   }
 
   private static Future<EmptyResponse> lockAndDelete(
-      SqlConnection tx, String name, boolean byReplication) {
+      SqlConnection tx, String name, @Nullable String deleter, boolean byReplication) {
     lockName(tx, name);
     AdvisoryLocks.lockExclusive(tx, name);
     var passed = SiteWriteFence.pass(tx, name, byReplication);
     return Database.run(tx, "SELECT bucket_id FROM bucket WHERE name = $1 FOR UPDATE", name)
         .compose(rows -> passed.map(requireRow(rows, name)))
+        .compose(row -> FormerBucketRights.record(tx, name, deleter).map(row))
         .compose(row -> deleteIfEmpty(tx, row.getInteger(0), name));
   }
 

@@ -395,7 +395,13 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
     }
     return dispatcher
         .env()
-        .compute(() -> WiderRules.widens(kind, present.documents().get(kind), text))
+        .compute(() ->
+            WiderRules.widens(
+                name,
+                kind,
+                present.documents().get(kind),
+                text,
+                present.documents().get(BucketDocumentKind.PUBLIC_ACCESS_BLOCK)))
         .compose(wider -> {
           var change = new BucketDocumentSet(name, kind.storedName(), text).wideningIf(wider);
           sequencer.addChange(ChangeKind.BUCKET_DOCUMENT_SET, change);

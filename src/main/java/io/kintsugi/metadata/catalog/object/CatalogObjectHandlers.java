@@ -176,6 +176,8 @@ public final class CatalogObjectHandlers {
         CHECK_FENCE,
         request -> lostRows.checkUpload(request.uploadId(), uploads.locateStaged(request)));
     dispatcher.handle(
+        CatalogMultipartContract.RECORD_ORIGINAL, JOURNAL_SYNC, uploads::recordOriginal);
+    dispatcher.handle(
         CatalogMultipartContract.LIST_PARTS,
         CHECK_FENCE,
         request ->

@@ -16,6 +16,7 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Part;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartChecksums;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartPage;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.RecordOriginal;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadLocation;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadPage;
@@ -24,6 +25,7 @@ import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.bucket.BucketUsage;
 import io.kintsugi.contract.model.checksum.BodyChecksum;
 import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.tree.TreeWriteContract.CopiedEntry;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -80,9 +82,23 @@ public final class MultipartUploadRepository {
           + " WHERE b.name BETWEEN $1 AND $7 ORDER BY u.key, u.upload_id LIMIT $6";
 
   private static final String LOCATE =
-      "SELECT b.name, o.etag FROM upload u JOIN bucket b USING (bucket_id)"
+      "SELECT b.name, o.etag, c.tree, c.key FROM upload u JOIN bucket b USING (bucket_id)"
           + " LEFT JOIN object o USING (bucket_id, key, version_id)"
+          + " LEFT JOIN upload_original c ON c.upload_id = u.upload_id"
           + " WHERE u.upload_id = $1 AND starts_with(b.name, $2) AND u.key = $3";
+
+  /// Empty names are [CopiedEntry#SEVERAL]. Also forgets the originals of uploads that are gone.
+  private static final String RECORD_ORIGINAL =
+      """
+      WITH forgotten AS (
+        DELETE FROM upload_original WHERE upload_id IN (
+          SELECT upload_id FROM upload_original c
+           WHERE c.upload_id <> $1 AND (SELECT true FROM upload u WHERE u.upload_id = c.upload_id) IS NULL
+             FOR UPDATE SKIP LOCKED))
+      INSERT INTO upload_original AS c VALUES ($1, $2, $3)
+      ON CONFLICT (upload_id) DO UPDATE SET tree = '', key = ''
+       WHERE c.tree <> '' AND (c.tree, c.key) <> (excluded.tree, excluded.key)
+      """;
 
   private static final String EXTRA_ENTRIES =
       MetadataEntries.ofUploadRow("u") + " AS extra_entries";
@@ -192,7 +208,21 @@ public final class MultipartUploadRepository {
   public Future<UploadLocation> locateStaged(FindUpload request) {
     return db.query(LOCATE, parseId(request.uploadId()), STAGING_BUCKET, request.key())
         .map(rows -> rows.stream().findAny().orElseThrow(() -> uploadNotFound(request.uploadId())))
-        .map(row -> new UploadLocation(row.getString(0), request.key(), row.getString(1)));
+        .map(row ->
+            new UploadLocation(
+                row.getString(0),
+                request.key(),
+                row.getString(1),
+                row.getString(2) == null
+                    ? null
+                    : new CopiedEntry(row.getString(2), row.getString(3))));
+  }
+
+  public Future<EmptyResponse> recordOriginal(RecordOriginal request) {
+    var original = request.original();
+    SqlIds.requireText("key", original.key());
+    return db.query(RECORD_ORIGINAL, parseId(request.uploadId()), original.bucket(), original.key())
+        .map(_ -> new EmptyResponse());
   }
 
   public Future<PartPage> listParts(ListParts request) {

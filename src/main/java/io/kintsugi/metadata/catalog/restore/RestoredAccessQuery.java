@@ -2,6 +2,7 @@ package io.kintsugi.metadata.catalog.restore;
 
 import io.kintsugi.common.authorization.TagRestrictions;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.metadata.catalog.bucket.TagPolicyQuery;
 import io.kintsugi.metadata.catalog.db.Database;
@@ -16,6 +17,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Finds the [RestoredAccess] for the versions of one page of a restore.
@@ -76,13 +78,20 @@ final class RestoredAccessQuery {
           var bucketOwner = owner.result().iterator().next().getString(0);
           var policies =
               histories.values().stream().anyMatch(KeyHistory::hasOtherTags)
-                  ? Database.run(tx, TagPolicyQuery.SQL, bucket)
+                  ? Database.run(tx, TagPolicyQuery.SQL, bucket, joinAcls(histories))
                       .map(found -> SqlRows.map(found, row -> row))
                   : Future.succeededFuture(List.<Row>of());
           return policies.compose(found ->
               env.compute(
                   () -> decide(histories, bucketOwner, TagPolicyQuery.compile(bucket, found))));
         });
+  }
+
+  private static String joinAcls(Map<String, KeyHistory> histories) {
+    return histories.values().stream()
+        .map(history -> history.own().getOrDefault(VersionAttributes.ACL, ""))
+        .distinct()
+        .collect(Collectors.joining(","));
   }
 
   private static Map<String, RestoredAccess> decide(

@@ -18,6 +18,7 @@ import io.kintsugi.core.changelog.TreeChanges.StoredTreeDefinition;
 import io.kintsugi.metadata.catalog.bucket.BucketDocumentRepository;
 import io.kintsugi.metadata.catalog.bucket.BucketRepository;
 import io.kintsugi.metadata.catalog.bucket.BucketValidator;
+import io.kintsugi.metadata.catalog.bucket.FormerBucketRights;
 import io.kintsugi.metadata.catalog.changelog.JournaledTables;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
@@ -171,6 +172,7 @@ public final class TreeRepository {
                 rows.rowCount() == 0
                     ? Future.<Void>succeededFuture()
                     : MultipartUploadRepository.abortStaged(tx, request.name())
+                        .compose(_ -> FormerBucketRights.record(tx, request.name(), null))
                         .compose(_ -> JournaledTables.append(tx)))
             .map(new EmptyResponse()));
   }

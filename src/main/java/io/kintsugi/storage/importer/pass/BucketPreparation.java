@@ -174,10 +174,14 @@ final class BucketPreparation {
 
   /// Returns the bucket's document with the restrictions of another one.
   private String narrower(BucketDocumentKind kind, String other) {
-    var present = local.getOrDefault(kind.storedName(), "");
-    return NarrowerRules.of(
-            name, present.isEmpty() ? Map.of() : Map.of(kind, present), Map.of(kind, other))
-        .getOrDefault(kind, "");
+    // The block decides whether the Allow statements of a policy are in force.
+    var present = new HashMap<BucketDocumentKind, String>();
+    for (var each : List.of(kind, BucketDocumentKind.PUBLIC_ACCESS_BLOCK)) {
+      if (has(each)) {
+        present.put(each, local.get(each.storedName()));
+      }
+    }
+    return NarrowerRules.of(name, present, Map.of(kind, other)).getOrDefault(kind, "");
   }
 
   private boolean has(BucketDocumentKind kind) {

@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Converts a source's bucket policy to one that allows no more here than it did there.
@@ -111,6 +112,33 @@ final class PolicyTranslator {
     var policy = kept.equals(statements) ? text : withStatements(kept);
     BucketPolicyParser.parse(bucket, policy);
     return new Translation(policy, omissions);
+  }
+
+  /// Adapts a translation to a source with `RestrictPublicBuckets`. A statement that was left out
+  /// may have made the policy public there, in which case its other Allow statements allowed
+  /// nothing.
+  static Translation underRestriction(String original, Translation translated) {
+    var policy = translated.policy();
+    if (policy == null
+        || countAllowsForEveryone(policy) == 0
+        || countAllowsForEveryone(policy) == countAllowsForEveryone(original)) {
+      return translated;
+    }
+    var omissions = new ArrayList<>(translated.omissions());
+    omissions.add(
+        "All Allow statements were left out: RestrictPublicBuckets may cancel them at the source.");
+    return new Translation(BucketPolicyParser.keepDenyStatements(policy).orElse(null), omissions);
+  }
+
+  private static long countAllowsForEveryone(String policy) {
+    var value = new JsonObject(policy).getValue("Statement");
+    return (value instanceof JsonArray all ? all.stream() : Stream.ofNullable(value))
+        .filter(each ->
+            each instanceof JsonObject statement
+                && "Allow".equals(statement.getValue("Effect"))
+                && (statement.containsKey("NotPrincipal")
+                    || String.valueOf(statement.getValue("Principal")).contains("*")))
+        .count();
   }
 
   private void addAllow(String name, JsonObject statement, JsonArray kept) {

@@ -148,6 +148,7 @@ final class SourceSettingsReader {
 
   private Future<?> readPolicy() {
     boolean anonymousOnly = minio.isDetected();
+    var block = texts.getOrDefault(BucketDocumentKind.PUBLIC_ACCESS_BLOCK.storedName(), "");
     return fetch("policy", null)
         .onSuccess(setting -> recordAnswer(BucketDocumentKind.POLICY, setting))
         .compose(setting -> {
@@ -156,7 +157,7 @@ final class SourceSettingsReader {
               .compute(() ->
                   text == null
                       ? new PolicyTranslator.Translation(null, List.of())
-                      : PolicyTranslator.translate(bucket, text, anonymousOnly));
+                      : translatePolicy(text, anonymousOnly, block));
         })
         .onSuccess(result -> {
           add(BucketDocumentKind.POLICY, result.policy(), result.omissions());
@@ -164,6 +165,15 @@ final class SourceSettingsReader {
             minio.expectPolicy(bucket, result.policy());
           }
         });
+  }
+
+  private PolicyTranslator.Translation translatePolicy(
+      String text, boolean anonymousOnly, String block) {
+    var translated = PolicyTranslator.translate(bucket, text, anonymousOnly);
+    return !block.isEmpty()
+            && PublicAccessBlock.decode(block).has(PublicAccessBlock.Flag.RESTRICT_PUBLIC_BUCKETS)
+        ? PolicyTranslator.underRestriction(text, translated)
+        : translated;
   }
 
   private void recordAnswer(BucketDocumentKind kind, SourceBucket.Setting setting) {

@@ -99,6 +99,9 @@ final class CounterpartAttributes {
   /// Returns the attributes of the file that a client copies. One that is gone counts as private.
   static Future<PathAttributes> loadOriginal(
       RuntimeEnvironment env, TreeRegistry registry, FileLocator locator, CopiedEntry original) {
+    if (original.equals(CopiedEntry.SEVERAL)) {
+      return Future.succeededFuture(PRIVATE);
+    }
     return registry
         .find(original.bucket())
         .compose(tree -> locator.find(tree, original.key()))

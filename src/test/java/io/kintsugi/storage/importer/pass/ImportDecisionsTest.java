@@ -111,4 +111,24 @@ class ImportDecisionsTest {
     assertThat(JsonCodec.decode(JsonCodec.encodeToString(policy), DeletionPolicy.class))
         .isEqualTo(policy);
   }
+
+  @Test
+  void leavingOutAPublicStatementDoesNotPutRestrictedOnesIntoForce() {
+    var allow =
+        "{'Effect':'Allow','Principal':'*','Action':'s3:GetObject','Resource':'arn:aws:s3:::site/*','Condition':%s}";
+    var office = allow.formatted("{'IpAddress':{'aws:SourceIp':'192.0.2.0/24'}}");
+    var unknown = allow.formatted("{'StringEquals':{'aws:Unknown':'a'}}");
+    var alone = ("{'Statement':[" + office + "]}").replace('\'', '"');
+    var both = ("{'Statement':[" + office + "," + unknown + "]}").replace('\'', '"');
+
+    assertThat(
+            PolicyTranslator.underRestriction(
+                    alone, PolicyTranslator.translate("site", alone, false))
+                .policy())
+        .isEqualTo(alone);
+    assertThat(
+            PolicyTranslator.underRestriction(both, PolicyTranslator.translate("site", both, false))
+                .policy())
+        .isNull();
+  }
 }

@@ -280,8 +280,9 @@ public record BucketResource(RuntimeEnvironment env) {
 
   private Future<RestResponse> delete(RestRequest httpRequest) {
     var name = httpRequest.bucket();
+    var request = new DeleteBucket(name, AccessPolicy.quotaOwner(httpRequest.principal()));
     return requireMayDropQuota(httpRequest)
-        .compose(_ -> env.bus().request(CatalogContract.DELETE_BUCKET, new DeleteBucket(name)))
+        .compose(_ -> env.bus().request(CatalogContract.DELETE_BUCKET, request))
         .map(_ -> RestResponse.data(new JsonObject().put("name", name).put("deleted", true)));
   }
 

@@ -86,7 +86,7 @@ public final class UploadResource {
         .compose(name ->
             forTrees
                 ? staging.locate(TreeUploadStaging.keyOf(name, key), httpRequest.pathParam("id"))
-                : Future.succeededFuture(new UploadLocation(name, key, null)));
+                : Future.succeededFuture(new UploadLocation(name, key, null, null)));
   }
 
   private Future<RestResponse> list(RestRequest httpRequest) {
