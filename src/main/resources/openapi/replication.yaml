@@ -291,7 +291,7 @@ components:
           additionalProperties: {type: integer}
         issues:
           type: array
-          description: The first of the things that are not copied; only on the replica
+          description: The first of the things that are not copied; on the primary, only differing rights
           items: {$ref: "#/components/schemas/ImportIssue"}
         replication_change: {type: string, description: The options as the audit log records them}
     OverwrittenChange:

@@ -203,6 +203,11 @@ class SiteReplicationIT {
     run(b, fillIn("replication invite --endpoint https://b.example.com:9001 > invitation.b"));
 
     assertThat(runNextBlock()).contains("late.txt", "deed", "policy", "{\"shelf\":\"4\"}");
+    await()
+        .atMost(RunningSite.TIMEOUT)
+        .untilAsserted(() ->
+            assertThat(a.runCommand("replication status").out())
+                .contains("Problem:", "access settings of books", "tags or ACL of books/novel"));
     assertThatThrownBy(() -> b.s3().getBucketPolicy(r -> r.bucket("books")))
         .hasMessageContaining("404");
     assertThat(a.tryCommand(fillIn("replication join --rejoin invitation.b")).code())

@@ -142,18 +142,26 @@ public final class SiteBacklogContract {
   /// @param comparing whether a comparison is neither held nor failing
   /// @param crowded the buckets that must get no further keys
   /// @param skipped the first of the entries that have an issue, comparisons first
+  /// @param restrictions the first of those that wait for an administrator's decision
   public record BacklogSummary(
       @Nullable String position,
       long entries,
       @Nullable Instant oldest,
       boolean comparing,
       List<String> crowded,
-      List<BacklogEntry> skipped) {
+      List<BacklogEntry> skipped,
+      List<KeptRestriction> restrictions) {
     public BacklogSummary {
       crowded = List.copyOf(crowded);
       skipped = List.copyOf(skipped);
+      restrictions = List.copyOf(restrictions);
     }
   }
+
+  /// Names what a rejoin keeps restricted here, but not on the primary.
+  ///
+  /// @param key empty for the access settings of the bucket
+  public record KeptRestriction(String bucket, String key) {}
 
   private SiteBacklogContract() {}
 }

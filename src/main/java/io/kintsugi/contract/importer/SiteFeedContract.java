@@ -81,7 +81,10 @@ public final class SiteFeedContract {
   ///
   /// @param queued the part of the backlog that is before the cursor of the call
   /// @param identities whether it copies users, groups, keys and policies
-  public record ReplicaDetails(long queued, boolean comparing, boolean identities) {}
+  /// @param differences describes the first rights that differ from the primary's, and what to do;
+  ///   null if its release does not send them
+  public record ReplicaDetails(
+      long queued, boolean comparing, boolean identities, @Nullable List<String> differences) {}
 
   /// Precedes every call but `handover`. Fails with CONFLICT unless this site serves the peer.
   ///

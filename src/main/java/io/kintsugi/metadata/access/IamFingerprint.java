@@ -14,9 +14,17 @@ import org.jspecify.annotations.Nullable;
 /// shared time therefore shows that two archives come from one server, while the lack of one shows
 /// nothing.
 ///
+/// 1.0.0-rc.3 kept no such times. The upgrade gives the keys of each of its archives a label
+/// instead, so that they all follow the server that has one of them.
+///
 /// @param digests of a name and its time each
 record IamFingerprint(Set<String> digests) {
   private static final String PREFIX = "archive:";
+  private static final String BATCH_PREFIX = "batch-";
+
+  /// The label of an archive without users, which no server could be recognized by.
+  static final IamFingerprint ANY_SERVER = new IamFingerprint(Set.of("any-server"));
+
   private static final int MAX_STORED_DIGESTS = 16;
   private static final int DIGEST_LENGTH = 16;
 
@@ -43,6 +51,10 @@ record IamFingerprint(Set<String> digests) {
         .sorted()
         .limit(MAX_STORED_DIGESTS)
         .collect(Collectors.joining(",", PREFIX, ""));
+  }
+
+  boolean isLabel() {
+    return digests.stream().anyMatch(digest -> digest.startsWith(BATCH_PREFIX));
   }
 
   boolean overlaps(IamFingerprint other) {

@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.access;
 
+import java.util.Collection;
 import static java.util.Objects.requireNonNull;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -100,7 +101,8 @@ final class IamFollowPlan {
     this.request = request;
     memberships = archive.groupsByMember();
     var followedKeys = new TreeMap<>(keys);
-    followedKeys.values().removeIf(link -> !follows(link));
+    var labels = findOwnLabels(keys.values());
+    followedKeys.values().removeIf(link -> !labels.contains(link.origin()) && !follows(link));
     keys.values().stream()
         .filter(link -> !followedKeys.containsKey(link.accessKey()) && isOfUnknownServer(link))
         .forEach(link -> unmatchedKeys.add(link.accessKey()));
@@ -137,6 +139,17 @@ final class IamFollowPlan {
 
   Future<Void> apply(IdentityTransaction tx) {
     return SequentialFutures.forEach(steps, step -> step.apply(tx));
+  }
+
+  /// Returns the labels of the archives of 1.0.0-rc.3 that count as this source's.
+  private Set<IamFingerprint> findOwnLabels(Collection<Link> keys) {
+    var labels = new HashSet<>(Set.of(IamFingerprint.ANY_SERVER));
+    for (var link : keys) {
+      if (link.origin() != null && link.origin().isLabel() && follows(link)) {
+        labels.add(link.origin());
+      }
+    }
+    return labels;
   }
 
   /// A key from `import iam`, or from another address of the server, follows once the source has

@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.catalog;
 
+import io.kintsugi.metadata.catalog.bucket.IgnoredAclSweep;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.IGNORE_FENCE;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 import static java.util.Objects.requireNonNullElse;
@@ -316,7 +317,12 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
         .onSuccess(
             _ -> env.awaitNodeStart().onSuccess(_ -> ExtraEntryRecount.start(databases, env)))
         .compose(_ -> startUpkeep(db, integrity))
-        .compose(_ -> env.bus().registered());
+        .compose(_ -> env.bus().registered())
+        .onSuccess(_ -> {
+          if (!settings().publicAcls()) {
+            env.awaitNodeStart().onSuccess(_ -> IgnoredAclSweep.start(db, env));
+          }
+        });
   }
 
   /// Starts what a large database has kept out of the node's start.

@@ -1,5 +1,7 @@
 package io.kintsugi.metadata.catalog;
 
+import io.kintsugi.contract.importer.SiteBacklogContract.KeptRestriction;
+import io.vertx.sqlclient.RowSet;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
 
 import io.kintsugi.contract.importer.CatalogImportContract.KeyPage;
@@ -68,6 +70,25 @@ final class SiteBacklogRepository {
              scan = CASE WHEN b.revision = o.revision THEN o.scan ELSE b.scan END,
              due = now() + CASE WHEN b.revision = o.revision THEN o.delay ELSE 0 END * interval '1ms'
         FROM o WHERE b.id = o.id AND b.id NOT IN (SELECT id FROM done)
+      """;
+
+  private static final String END_REJOIN =
+      """
+      UPDATE site_bucket s SET uncompared = false WHERE name = ANY($1::text[]) AND uncompared
+         AND NOT EXISTS (SELECT FROM site_backlog WHERE bucket = s.name AND absence = 3)
+      """;
+
+  /// Lists the first buckets and keys whose access rules a rejoin has overwritten.
+  private static final String RESTRICTED =
+      """
+      (SELECT name, '' FROM site_bucket
+        WHERE former IS NOT NULL AND is_replica_bucket(name) AND former ?| ARRAY[
+          'acl', 'acl-generation', 'ownership', 'policy', 'public-access-block', 'restored']
+        ORDER BY name LIMIT 10)
+      UNION ALL
+      (SELECT b.name, v.key FROM version v JOIN bucket b USING (bucket_id)
+        WHERE v.attributes ->> 'import:former' IS NOT NULL AND v.deleted_seq IS NULL
+          AND is_replica_bucket(b.name) ORDER BY v.seq LIMIT 10)
       """;
 
   private static final String RETRY =
@@ -172,6 +193,13 @@ final class SiteBacklogRepository {
     var limits = new JsonObject();
     request.limits().forEach((lane, limit) -> limits.put(lane.label(), limit));
     var paused = request.paused().toArray(String[]::new);
+    Object rejoining =
+        request.outcomes().stream()
+            .map(outcome -> outcome.entry().item())
+            .filter(item -> item.absence() == AbsenceRule.KEEP_LOCKED)
+            .map(BacklogItem::bucket)
+            .distinct()
+            .toArray(String[]::new);
     var busy = request.busy().toArray(Long[]::new);
     return write(
             request.epoch(),
@@ -180,6 +208,7 @@ final class SiteBacklogRepository {
               Database.useCustomPlans(tx);
               Database.preferIndexOrder(tx);
               return Database.run(tx, FINISH, outcomes.encode())
+                  .compose(_ -> Database.run(tx, END_REJOIN, rejoining))
                   .compose(_ -> Database.run(tx, RETRY, request.retry(), paused))
                   .compose(_ -> Database.run(tx, TAKE, limits.encode(), busy, paused));
             })
@@ -197,14 +226,21 @@ final class SiteBacklogRepository {
         .map(rows -> rows.iterator().next())
         .compose(row ->
             db.query(SKIPPED)
-                .map(skipped ->
-                    new BacklogSummary(
-                        row.getString("position"),
-                        row.getLong("entries"),
-                        SqlRows.instantOrNull(row, "oldest"),
-                        row.getBoolean("comparing"),
-                        List.of(row.getArrayOfStrings("crowded")),
-                        SqlRows.map(skipped, SiteBacklogRepository::toEntry))));
+                .map(rows -> SqlRows.map(rows, SiteBacklogRepository::toEntry))
+                .compose(skipped ->
+                    db.query(RESTRICTED).map(restricted -> toSummary(row, skipped, restricted))));
+  }
+
+  private static BacklogSummary toSummary(
+      Row row, List<BacklogEntry> skipped, RowSet<Row> restricted) {
+    return new BacklogSummary(
+        row.getString("position"),
+        row.getLong("entries"),
+        SqlRows.instantOrNull(row, "oldest"),
+        row.getBoolean("comparing"),
+        List.of(row.getArrayOfStrings("crowded")),
+        skipped,
+        SqlRows.map(restricted, each -> new KeptRestriction(each.getString(0), each.getString(1))));
   }
 
   private static JsonObject toJson(BacklogItem item) {

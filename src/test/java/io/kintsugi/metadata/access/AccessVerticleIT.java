@@ -1729,6 +1729,84 @@ class AccessVerticleIT {
   }
 
   @Test
+  void upgradeDisablesWhatReplicationHadEnabledAgain() throws Exception {
+    recordQuotas();
+    becomeReplica();
+    var set = new ArrayList<>(List.of(sharedUser("ann"), sharedUser("bob"), sharedUser("eve")));
+    Stream.of("OFF", "MC", "ON", "DENIED").forEach(id -> set.add(sharedKey(id, "ann", GRANTS)));
+    set.addAll(List.of(sharedKey("BOB", "bob", GRANTS), sharedKey("EVE", "eve", GRANTS)));
+    applyIdentities(set);
+    for (var id : List.of("OFF", "ON")) {
+      audit("changeS3Key", "/api/v1/keys/%1$s access_key=%1$s disabled=true".formatted(id), "OK");
+    }
+    audit("changeS3Key", "/api/v1/keys/ON access_key=ON user=ann disabled=false", "OK");
+    audit("changeS3Key", "/api/v1/keys/DENIED disabled=true", "FORBIDDEN");
+    audit("changeS3Key", "/minio/update-service-account accessKey=MC newStatus=\"off\"", "OK");
+    audit("changeUser", "/minio/set-user-status accessKey=Bob status=disabled", "OK");
+    audit("changeUser", "/api/v1/users/eve name=eve permissions=[] disabled=true", "OK");
+    for (var identity : set) {
+      audit("receiveIdentity", identity.id(), "OK");
+    }
+    audit("changeUser", "/api/v1/users/eve name=eve disabled=false policies=[]", "OK");
+    query(database, "DELETE FROM access.shared_identity");
+
+    closeEarlierRevocations();
+    applyIdentities(set);
+
+    assertRefused("OFF", "MC", "BOB", "EVE");
+    assertWorks("ON", "DENIED");
+  }
+
+  @Test
+  void keysFromAnArchiveOfTheFormerReleaseFollowTheServerThatHasOneOfThem() throws Exception {
+    var files = MinioIamFixture.files();
+    importIam(files, "minioadmin", false);
+    query(
+        database,
+        """
+        INSERT INTO access.audit_entry (id, time, node, user_name, credential_id, protocol, client,
+                                        action, target, outcome)
+        SELECT id, CASE WHEN id = 'root-app' THEN 2 ELSE 1 END * interval '1 hour' + now(),
+               '', 'admin', '', 'rest', '', 'importIdentity', 'key=' || id, 'OK'
+          FROM access.credential WHERE import_source IS NOT NULL;
+        UPDATE access.credential SET import_source = NULL
+        """);
+    var local = issue(S3_KEY, "alice", null).credential().id();
+    closeEarlierRevocations();
+
+    var ofAnotherServer = new TreeMap<>(files);
+    ofAnotherServer.replaceAll((_, _) -> "{}");
+    assertThat(requestFollow(ofAnotherServer).unmatchedKeys()).contains("alice-photos");
+    assertWorks("alice", "alice-photos");
+    assertRefused("root-app");
+
+    edit(files, "svcaccts", all -> all.remove("alice-photos"));
+    follow(files);
+    assertRefused("alice-photos");
+    assertWorks("alice", "alice-all", local);
+    setKeyDisabled("alice-photos", false);
+    follow(files);
+    assertWorks("alice-photos");
+  }
+
+  private void audit(String action, String target, String outcome) throws SQLException {
+    var user = action.equals("receiveIdentity") ? "site:peer" : "admin";
+    query(
+        database,
+        """
+        INSERT INTO access.audit_entry (id, time, node, user_name, credential_id, protocol, client,
+                                        action, target, outcome)
+        VALUES (gen_random_uuid(), now(), '', '%s', '', 'rest', '', '%s', '%s', '%s')
+        """
+            .formatted(user, action, target, outcome));
+  }
+
+  private void closeEarlierRevocations() throws Exception {
+    var migration = Path.of("src/main/resources/db/access/V10__earlier_revocations.sql");
+    query(database, "SET search_path = access;" + Files.readString(migration));
+  }
+
+  @Test
   void rejoinKeepsRevocationsEvenIfTheirExportWasLost() throws SQLException {
     recordQuotas();
     createUser("app");

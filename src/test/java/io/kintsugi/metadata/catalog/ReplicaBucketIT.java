@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.catalog;
 
+import static io.kintsugi.contract.retention.BucketRestoreContract.CREATE_RESTORE;
 import static io.kintsugi.contract.catalog.BucketDocumentKind.LIFECYCLE;
 import static io.kintsugi.contract.catalog.BucketDocumentKind.OBJECT_LOCK;
 import static io.kintsugi.contract.catalog.BucketDocumentKind.POLICY;
@@ -58,6 +59,11 @@ import io.kintsugi.contract.retention.BucketRestoreContract.RestoreScope;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionPolicy;
+import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
+import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
+import io.kintsugi.contract.importer.KeptVersionContract.KeepVersion;
+import org.awaitility.Awaitility;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.bus.RpcMethod;
@@ -236,6 +242,61 @@ class ReplicaBucketIT {
     assertThat(catalog.sql("SELECT absence FROM site_backlog WHERE bucket = 'photos'"))
         .isEqualTo(2);
     assertThat(catalog.sql("SELECT absence FROM site_backlog WHERE bucket = 'same'")).isZero();
+  }
+
+  @Test
+  void upgradeClosesWhatTheNextBucketOfANameHasRetainedOfTheFormerOne() throws IOException {
+    become("replica");
+    catalog.call(APPLY_SITE_BUCKET, settings(NAME, 1, Map.of()));
+    var kept = copy(NAME, "kept", "null", "site");
+    catalog.call(COMMIT_OBJECT, kept);
+    catalog.call(COMMIT_OBJECT, copy(NAME, "former", "null", "site"));
+    catalog.call(DELETE_REPLICA_OBJECTS, deletion("former", "null"));
+    catalog.call(
+        KeptVersionContract.KEEP_VERSION, new KeepVersion(NAME, "kept", kept.versionId(), false));
+    catalog.sql("UPDATE site_bucket SET identity = epoch_micros(now())");
+    become("primary");
+    catalog.sql("UPDATE bucket SET quota_bytes = NULL, quota_objects = NULL");
+    catalog.call(COMMIT_OBJECT, write(NAME, "own"));
+    catalog.call(CatalogContract.DELETE_OBJECTS, deletion("own", "null"));
+    var read = new HeadObject(NAME, "kept", kept.versionId());
+    catalog.call(CatalogContract.HEAD_OBJECT, read);
+    var migration = Path.of("src/main/resources/db/catalog/V32__site_restrictions.sql");
+
+    var sql = Files.readString(migration);
+    catalog.sql(sql.substring(sql.indexOf("UPDATE site_bucket s SET reused_at")));
+
+    assertThat(catalog.expectFailure(CatalogContract.HEAD_OBJECT, read))
+        .matches(failure -> failure.is(FailureReason.VERSION));
+    var all = new RestoreScope(null, List.of(), List.of(), null, false, false);
+    assertThat(catalog.expectFailure(CREATE_RESTORE, new NewRestore(NAME, null, all)))
+        .hasMessageContaining("a former bucket of that name");
+    var own = new RestoreScope(null, List.of(), List.of("own"), null, false, false);
+    var restore = catalog.call(CREATE_RESTORE, new NewRestore(NAME, null, own));
+    catalog.call(BucketRestoreContract.CANCEL_RESTORE, restore.id());
+    var accepted = AcceptedRisks.of(Risk.WIDER_ACCESS);
+    catalog.call(CREATE_RESTORE, new NewRestore(NAME, null, all, accepted));
+  }
+
+  @Test
+  void publicAclsThatANodeHasIgnoredStayVoidWhenTheSettingIsTurnedOn() {
+    for (var name : List.of(NAME, "allowed", "private")) {
+      catalog.createBucket(name);
+      catalog.call(COMMIT_OBJECT, write(name, "k"));
+    }
+    var block = BucketDocumentKind.PUBLIC_ACCESS_BLOCK;
+    catalog.call(SET_BUCKET_DOCUMENT, new SetBucketDocument("allowed", block, "deleted"));
+    catalog.sql(
+        "UPDATE version SET attributes = '{\"acl\":\"AllUsers=READ\"}'"
+            + " WHERE bucket_id IN (SELECT bucket_id FROM bucket WHERE name <> 'private')");
+    var renewed = "SELECT count(*) FROM bucket_document WHERE kind = 'acl-generation' AND content <> '0'";
+
+    try (var _ = CatalogFixture.onSameDatabase(catalog, JsonObject.of("publicAcls", false))) {
+      Awaitility.await().until(() -> catalog.sql(renewed) > 0);
+    }
+
+    assertThat(catalog.sql(renewed + " AND bucket = 'photos'")).isOne();
+    assertThat(catalog.sql(renewed)).isOne();
   }
 
   @Test

@@ -55,7 +55,8 @@ public final class ShareTransaction {
            WHERE d.version_id = coalesce(v.data_id, v.version_id) AND holds_data(d) OFFSET 0) o
        WHERE b.name = $2 AND v.version_id = ANY($1::uuid[]) AND v.bucket_id = b.bucket_id
          AND (v.deleted_seq IS NULL OR o.live_references > 0
-              OR (v.retained AND ($3 OR v.attributes ->> 'import:kept' IS NOT NULL)))
+              OR (v.retained AND ($3 OR (v.attributes ->> 'import:kept' IS NOT NULL
+                  AND NOT is_of_former_bucket(v.bucket_id, v.created, v.committed)))))
       """
           .formatted(ObjectRowMapper.COLUMNS_WITHOUT_PARTS);
 

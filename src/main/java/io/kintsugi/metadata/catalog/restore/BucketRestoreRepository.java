@@ -155,14 +155,17 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
       return BucketHistoryQuery.findBucket(tx, request.bucket(), request.scope().to())
           .compose(bucket ->
               WidenedAccessQuery.run(tx, bucket, request.bucket(), request.scope())
-                  .compose(widened -> insert(tx, request, bucket, widened)));
+                  .compose(risk -> insert(tx, request, bucket, risk.orElse(null))));
     });
   }
 
   /// If access has been widened, a deleted bucket returns closed. Closing a live one would lock out
   /// its clients, so there the caller decides.
+  ///
+  /// @param consequence null unless access has been widened
   private Future<Restore> insert(
-      SqlConnection tx, NewRestore request, Row bucket, boolean widened) {
+      SqlConnection tx, NewRestore request, Row bucket, @Nullable String consequence) {
+    boolean widened = consequence != null;
     var scope = request.scope();
     var name = targetName(request);
     var keys = scope.keys().toArray(String[]::new);
@@ -172,10 +175,7 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
     return Database.run(tx, OBSTACLES, name, versionId, bucket.getInteger("bucket_id"), keys)
         .compose(rows -> {
           requireStartable(request, bucket, rows.iterator().next());
-          if (exposes && !scope.dryRun()) {
-            var consequence =
-                "Access to bucket %s was widened at %s, so the restored objects may become readable to users who could not read them before, or to everyone. Check the bucket's policy, ACL and public access block first."
-                    .formatted(name, BucketHistoryQuery.time(bucket, "widened"));
+          if (consequence != null && exposes && !scope.dryRun()) {
             request.accepted().require(Risk.WIDER_ACCESS, consequence);
           }
           return scope.dryRun() || deletedSeq == null

@@ -1,5 +1,6 @@
 package io.kintsugi.storage.importer.site;
 
+import io.kintsugi.contract.importer.SiteBacklogContract.KeptRestriction;
 import io.kintsugi.contract.importer.ImportContract.ImportIssue;
 import io.kintsugi.contract.importer.ReplicationContract.SiteProblem;
 import io.kintsugi.contract.importer.ReplicationContract.SiteProblemCode;
@@ -12,6 +13,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Chooses and words the one problem that a replica's status shows.
 final class ReplicaProblems {
+  private static final int MAX_KEY_CHARS = 150;
+
   private ReplicaProblems() {}
 
   /// @param feedFailure why the feed is interrupted
@@ -44,6 +47,16 @@ final class ReplicaProblems {
             ? SiteProblemCode.INCOMPLETE
             : SiteProblemCode.DELETIONS_HELD,
         (subject.isEmpty() ? "" : UntrustedText.sanitize(subject) + ": ") + first.message());
+  }
+
+  static String describe(KeptRestriction kept) {
+    var key = UntrustedText.printable(UntrustedText.truncate(kept.key(), MAX_KEY_CHARS));
+    var subject =
+        key.isEmpty()
+            ? "access settings of " + kept.bucket()
+            : "tags or ACL of " + kept.bucket() + "/" + key;
+    return "The rejoin keeps the former %s on the replica only, so the primary may allow more. Repeat on the primary the restrictions that you want, then run `kintsugi replication kept discard %s all --changes` on the replica."
+        .formatted(subject, kept.bucket());
   }
 
   private static SiteProblem describe(KintsugiException cause) {

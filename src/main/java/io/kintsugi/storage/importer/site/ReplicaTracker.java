@@ -1,5 +1,9 @@
 package io.kintsugi.storage.importer.site;
 
+import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.kintsugi.contract.importer.ImportContract.ImportIssue;
+import io.kintsugi.core.UntrustedText;
+import java.util.Objects;
 import io.kintsugi.contract.importer.ReplicationContract.SiteProblem;
 import io.kintsugi.contract.importer.ReplicationContract.SiteProblemCode;
 import io.kintsugi.contract.importer.ReplicationContract.SiteProgress;
@@ -24,6 +28,7 @@ import org.jspecify.annotations.Nullable;
 /// after the replica's cursor, so the backlog also grows while the replica is paused or away.
 final class ReplicaTracker {
   private static final Duration MAX_SILENCE = SiteFeedContract.MAX_WAIT.multipliedBy(4);
+  private static final int MAX_ISSUES = 40;
   private static final long COUNT_TIMEOUT_MILLIS = 2_000;
 
   private final RuntimeEnvironment env;
@@ -102,6 +107,19 @@ final class ReplicaTracker {
       ReplicaReport known, @Nullable Long backlog, @Nullable SiteProblem problem) {
     boolean comparing = known.details() != null && known.details().comparing();
     return new SiteProgress(
-        known.completeUpTo(), backlog, problem, lastCall, comparing, List.of(), Map.of());
+        known.completeUpTo(), backlog, problem, lastCall, comparing, toIssues(known), Map.of());
+  }
+
+  private static List<ImportIssue> toIssues(ReplicaReport known) {
+    var differences = known.details() == null ? null : known.details().differences();
+    if (differences == null) {
+      return List.of();
+    }
+    return differences.stream()
+        .filter(Objects::nonNull)
+        .limit(MAX_ISSUES)
+        .map(text -> "The replica says: " + UntrustedText.sanitize(text))
+        .map(text -> new ImportIssue(ImportIssueCode.RIGHTS, "", null, null, text))
+        .toList();
   }
 }

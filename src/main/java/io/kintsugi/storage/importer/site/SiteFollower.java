@@ -1,5 +1,6 @@
 package io.kintsugi.storage.importer.site;
 
+import java.util.stream.Stream;
 import static io.kintsugi.core.diagnostics.InvariantCheck.holds;
 
 import io.kintsugi.common.lease.LeaseTerm;
@@ -102,7 +103,7 @@ final class SiteFollower {
   private final IdentityApplier identities;
   private final BacklogScheduler scheduler;
   private FollowerState state = new Idle();
-  private BacklogSummary summary = new BacklogSummary(null, 0, null, false, List.of(), List.of());
+  private BacklogSummary summary = new BacklogSummary(null, 0, null, false, List.of(), List.of(), List.of());
   private long summaryExpiryNanos;
 
   private Patrol patrol = Patrol.START;
@@ -211,7 +212,7 @@ final class SiteFollower {
             progress.completeUpTo(),
             countKnownChanges(),
             problem == null ? null : problem.message(),
-            new ReplicaDetails(summary.entries(), progress.comparing(), replica.link.identities()));
+            new ReplicaDetails(summary.entries(), progress.comparing(), replica.link.identities(), listDifferences()));
     Long due = term.nanos() + wait.plus(MAX_LATENESS).toNanos();
     dueNanos.add(due);
     return replica
@@ -458,6 +459,13 @@ final class SiteFollower {
     return state instanceof Following && dueNanos.stream().allMatch(due -> term.nanos() - due < 0);
   }
 
+  /// Only an administrator of the primary can close there what is closed here, so both sites show
+  /// these as a problem.
+  private List<String> listDifferences() {
+    var restrictions = summary.restrictions().stream().map(ReplicaProblems::describe);
+    return Stream.concat(restrictions.distinct(), identities.notes().stream()).toList();
+  }
+
   private SiteProgress progress() {
     var upTo = Collections.max(List.of(Position.of(summary.position()).upTo(), probedUpTo));
     upTo = Collections.min(List.of(upTo, Objects.requireNonNullElse(summary.oldest(), upTo)));
@@ -470,7 +478,7 @@ final class SiteFollower {
           "The invitation names this bucket, but the primary has none of that name. Create it, or invite and join again without it.";
       issues.add(new ImportIssue(ImportIssueCode.SETTING, bucket, null, null, message));
     }
-    for (var note : identities.notes()) {
+    for (var note : listDifferences()) {
       issues.add(new ImportIssue(ImportIssueCode.RIGHTS, "", null, null, note));
     }
     var problem = ReplicaProblems.find(summary, failure, scheduler.failure(), issues);

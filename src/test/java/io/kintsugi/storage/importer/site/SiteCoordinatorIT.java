@@ -331,7 +331,8 @@ class SiteCoordinatorIT {
     catalog.createBucket("books");
     catalog.call(ReplicationContract.INVITE_SITE, new InviteSite(HERE, List.of("books"), true));
     assertThat(status().progress().backlog()).isNull();
-    var report = new ReplicaReport(Instant.now(), 1, null, new ReplicaDetails(1, false, false));
+    var details = new ReplicaDetails(1, false, false, List.of("key/K was removed here"));
+    var report = new ReplicaReport(Instant.now(), 1, null, details);
     catalog.call(ADMIT_PEER, new AdmitPeer("peer", report, endOfLog()));
 
     catalog.createBucket("other");
@@ -343,6 +344,9 @@ class SiteCoordinatorIT {
     assertThat(status().progress().backlog()).isEqualTo(3);
     assertThat(catalog.sql("SELECT count(*) FROM issued_cursor")).isEqualTo(issued);
     assertThat(status().site().options().identities()).as("the replica has declined").isFalse();
+    assertThat(status().progress().issues())
+        .map(issue -> issue.message())
+        .containsExactly("The replica says: key/K was removed here");
     restart();
     assertThat(status().progress().backlog()).isNull();
   }

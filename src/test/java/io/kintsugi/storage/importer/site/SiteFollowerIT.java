@@ -21,6 +21,7 @@ import io.kintsugi.contract.importer.ImportContract.HoldDecision;
 import io.kintsugi.contract.importer.ImportContract.ImportSource;
 import io.kintsugi.contract.importer.ImportContract.SourceCredentials;
 import io.kintsugi.contract.importer.KeptVersionContract;
+import io.kintsugi.contract.importer.KeptVersionContract.DiscardKept;
 import io.kintsugi.contract.importer.KeptVersionContract.KeptVersion;
 import io.kintsugi.contract.importer.KeptVersionContract.ListKept;
 import io.kintsugi.contract.importer.ReplicationContract.SiteProgress;
@@ -92,6 +93,7 @@ class SiteFollowerIT {
   private CursorState nextState = CursorState.VALID;
   private long identityChanges;
   private volatile boolean suspended;
+  private volatile String lastReport = "";
   private long identity;
   private Map<BucketDocumentKind, String> documents = Map.of();
   private boolean silent;
@@ -151,8 +153,11 @@ class SiteFollowerIT {
           Record response =
               switch (Objects.requireNonNull(request.path())
                   .substring(SiteFeedContract.PATH.length() + 1)) {
-                case "changes" ->
-                    changes(JsonCodec.decode(body.getBytes(), PollChanges.class).cursor());
+                case "changes" -> {
+                  var poll = JsonCodec.decode(body.getBytes(), PollChanges.class);
+                  lastReport = String.valueOf(poll.report().details());
+                  yield changes(poll.cursor());
+                }
                 case "histories" ->
                     histories(JsonCodec.decode(body.getBytes(), ReadSiteHistories.class));
                 case "identities" -> new IdentitySet(List.of());
@@ -367,6 +372,33 @@ class SiteFollowerIT {
     change(() -> primary.remove("i"));
     catalog.sql("DELETE FROM site_position");
     assertCaughtUp("jk", 3);
+  }
+
+  @Test
+  void rejoinKeepsRestrictionsAcrossARebuildAndReportsThemUntilTheyAreDiscarded() {
+    assertCaughtUp("abcdefghijkl", 0);
+    onLoop(follower::stop);
+    catalog.sql("UPDATE version SET attributes = '{\"tag:secret\":\"yes\"}' WHERE key = 'k'");
+    catalog.sql(
+        "INSERT INTO site_backlog (lane, bucket, key, since, absence, due)"
+            + " VALUES ('comparison', 'photos', '', now(), 3, now())");
+    // A rebuild loses the position, and with it the backlog.
+    catalog.sql("DELETE FROM site_position");
+    var next = connect();
+    change(next::start);
+    onLoop(() -> next.awaitCaughtUp(Duration.ofSeconds(20)));
+
+    assertThat(catalog.call(KeptVersionContract.LIST_OVERWRITTEN, new ListKept(null, 0, 9)).changes())
+        .map(each -> each.key() + " " + each.former())
+        .containsExactly("k {\"secret\":\"yes\"}");
+    assertThat(catalog.sql("SELECT count(*) FROM site_bucket WHERE uncompared")).isZero();
+    Awaitility.await()
+        .atMost(Duration.ofSeconds(20))
+        .until(() -> lastReport.contains("The rejoin keeps the former tags or ACL of photos/k"));
+
+    catalog.call(KeptVersionContract.DISCARD_OVERWRITTEN, new DiscardKept(BUCKET, null, 0));
+    assertThat(onLoop(next::status).problem()).isNull();
+    onLoop(next::stop);
   }
 
   @Test
