@@ -35,7 +35,12 @@ RETURNS boolean LANGUAGE sql STABLE AS $$
 $$;
 
 -- A replica bucket that is older than its original has held another one. This includes the buckets
--- of a replica that has been promoted since.
+-- of a replica that has been promoted since. A former primary's bucket is older too, but is the same
+-- if a comparison has left it an object of its own from that time.
 UPDATE site_bucket s SET reused_at = timestamptz 'epoch' + s.identity * interval '1 microsecond'
   FROM bucket b
- WHERE coalesce(b.name, b.deleted_name) = s.name AND epoch_micros(b.created) < s.identity;
+ WHERE coalesce(b.name, b.deleted_name) = s.name AND epoch_micros(b.created) < s.identity
+   AND (EXISTS (SELECT FROM site_backlog WHERE bucket = s.name AND lane = 'comparison')
+        OR NOT EXISTS (SELECT FROM object o JOIN version v USING (version_id)
+                        WHERE o.bucket_id = b.bucket_id AND epoch_micros(v.created) < s.identity
+                          AND v.attributes ->> 'import:source' IS DISTINCT FROM 'site'));

@@ -14,13 +14,10 @@ final class SiteAccessSteps {
   static void replicate(AccessTrial trial) throws Exception {
     var sites = trial.sites();
     var world = trial.world();
-    var primary = trial.populate();
+    trial.populate();
     var replica = sites.replica().server();
-    var expendable = AccessChanges.addExpendable(world, primary, "late");
-    sites.awaitReplica();
-    AccessChanges.revoke(world, primary, expendable);
-    AccessChanges.tightenAll(world, primary);
-    trial.recordAccess(primary);
+    var expendable = replicateExpendable(trial);
+    restrictOnPrimary(trial, expendable);
     world.markNewcomer(world.addUser(replica, world.name("absent"), JsonObject.of()));
     sites.awaitReplica();
     trial.checkAccessToSameData(replica);
@@ -32,8 +29,7 @@ final class SiteAccessSteps {
     var world = trial.world();
     var primary = trial.populate();
     var replica = sites.replica().server();
-    var expendable = AccessChanges.addExpendable(world, primary, "late");
-    sites.awaitReplica();
+    var expendable = replicateExpendable(trial);
     AccessChanges.revokeKeys(world, replica, expendable);
     trial.recordAccess(replica);
     var newcomer = world.addUser(primary, world.name("newcomer"), JsonObject.of());
@@ -99,23 +95,33 @@ final class SiteAccessSteps {
     trial.checkAccessToSameData(first);
   }
 
-  /// The survivor never learns of the failed site's last restrictions, so only that site is
-  /// checked.
+  /// The survivor only reports the failed site's last restrictions, so only that site is checked.
   static void rejoin(AccessTrial trial) throws Exception {
     var sites = trial.sites();
-    var world = trial.world();
     var failed = trial.populate();
     var survivor = sites.replica().running();
-    var expendable = AccessChanges.addExpendable(world, failed, "late");
-    sites.awaitReplica();
+    var expendable = replicateExpendable(trial);
     survivor.runCommand("replication pause");
-    AccessChanges.revoke(world, failed, expendable);
-    AccessChanges.tightenAll(world, failed);
-    trial.recordAccess(failed);
+    restrictOnPrimary(trial, expendable);
     survivor.runCommand("replication promote --force");
     sites.exchangeRoles();
     sites.join(true);
     sites.awaitReplica();
     trial.checkAccessToSameData(failed);
+  }
+
+  private static AccessChanges.Expendable replicateExpendable(AccessTrial trial) throws Exception {
+    var primary = trial.sites().primary().server();
+    var expendable = AccessChanges.addExpendable(trial.world(), primary, "late");
+    trial.sites().awaitReplica();
+    return expendable;
+  }
+
+  private static void restrictOnPrimary(AccessTrial trial, AccessChanges.Expendable expendable)
+      throws Exception {
+    var primary = trial.sites().primary().server();
+    AccessChanges.revoke(trial.world(), primary, expendable);
+    AccessChanges.tightenAll(trial.world(), primary);
+    trial.recordAccess(primary);
   }
 }

@@ -158,7 +158,8 @@ public final class ReplicationContract {
 
   public record SiteRoleChanged() {}
 
-  /// How far the replica has come. The primary knows no held buckets, and only the issues of rights.
+  /// How far the replica has come. The primary knows no held buckets, and only the issues of
+  /// rights.
   ///
   /// @param completeUpTo every earlier write is on the replica; null during the first copy
   /// @param backlog the changes that are not copied yet; null if this site cannot count them

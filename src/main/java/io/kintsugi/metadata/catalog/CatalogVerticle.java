@@ -1,6 +1,5 @@
 package io.kintsugi.metadata.catalog;
 
-import io.kintsugi.metadata.catalog.bucket.IgnoredAclSweep;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.IGNORE_FENCE;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 import static java.util.Objects.requireNonNullElse;
@@ -20,6 +19,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.metadata.catalog.bucket.BucketRepository;
 import io.kintsugi.metadata.catalog.bucket.CatalogBucketHandlers;
 import io.kintsugi.metadata.catalog.bucket.ClosedBucketLog;
+import io.kintsugi.metadata.catalog.bucket.IgnoredAclSweep;
 import io.kintsugi.metadata.catalog.changelog.CatalogFence;
 import io.kintsugi.metadata.catalog.changelog.ChangeLogRepository;
 import io.kintsugi.metadata.catalog.changelog.VerdictFollower;

@@ -1,7 +1,5 @@
 package io.kintsugi.metadata.catalog;
 
-import io.kintsugi.contract.importer.SiteBacklogContract.KeptRestriction;
-import io.vertx.sqlclient.RowSet;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
 
 import io.kintsugi.contract.importer.CatalogImportContract.KeyPage;
@@ -16,6 +14,7 @@ import io.kintsugi.contract.importer.SiteBacklogContract.BacklogEntry;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogItem;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogLane;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogSummary;
+import io.kintsugi.contract.importer.SiteBacklogContract.KeptRestriction;
 import io.kintsugi.contract.importer.SiteBacklogContract.ResetBacklog;
 import io.kintsugi.contract.importer.SiteBacklogContract.TakeBacklog;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -30,6 +29,7 @@ import io.vertx.core.Future;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.List;
 import java.util.function.Function;

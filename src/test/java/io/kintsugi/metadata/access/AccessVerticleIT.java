@@ -1733,15 +1733,16 @@ class AccessVerticleIT {
     recordQuotas();
     becomeReplica();
     var set = new ArrayList<>(List.of(sharedUser("ann"), sharedUser("bob"), sharedUser("eve")));
-    Stream.of("OFF", "MC", "ON", "DENIED").forEach(id -> set.add(sharedKey(id, "ann", GRANTS)));
+    Stream.of("OFF", "VIAMC", "BACKON", "DENIED")
+        .forEach(id -> set.add(sharedKey(id, "ann", GRANTS)));
     set.addAll(List.of(sharedKey("BOB", "bob", GRANTS), sharedKey("EVE", "eve", GRANTS)));
     applyIdentities(set);
-    for (var id : List.of("OFF", "ON")) {
+    for (var id : List.of("OFF", "BACKON")) {
       audit("changeS3Key", "/api/v1/keys/%1$s access_key=%1$s disabled=true".formatted(id), "OK");
     }
-    audit("changeS3Key", "/api/v1/keys/ON access_key=ON user=ann disabled=false", "OK");
+    audit("changeS3Key", "/api/v1/keys/BACKON access_key=BACKON user=ann disabled=false", "OK");
     audit("changeS3Key", "/api/v1/keys/DENIED disabled=true", "FORBIDDEN");
-    audit("changeS3Key", "/minio/update-service-account accessKey=MC newStatus=\"off\"", "OK");
+    audit("changeS3Key", "/minio/update-service-account accessKey=VIAMC newStatus=\"off\"", "OK");
     audit("changeUser", "/minio/set-user-status accessKey=Bob status=disabled", "OK");
     audit("changeUser", "/api/v1/users/eve name=eve permissions=[] disabled=true", "OK");
     for (var identity : set) {
@@ -1753,8 +1754,8 @@ class AccessVerticleIT {
     closeEarlierRevocations();
     applyIdentities(set);
 
-    assertRefused("OFF", "MC", "BOB", "EVE");
-    assertWorks("ON", "DENIED");
+    assertRefused("OFF", "VIAMC", "BOB", "EVE");
+    assertWorks("BACKON", "DENIED");
   }
 
   @Test

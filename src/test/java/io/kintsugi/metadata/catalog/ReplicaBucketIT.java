@@ -1,6 +1,5 @@
 package io.kintsugi.metadata.catalog;
 
-import static io.kintsugi.contract.retention.BucketRestoreContract.CREATE_RESTORE;
 import static io.kintsugi.contract.catalog.BucketDocumentKind.LIFECYCLE;
 import static io.kintsugi.contract.catalog.BucketDocumentKind.OBJECT_LOCK;
 import static io.kintsugi.contract.catalog.BucketDocumentKind.POLICY;
@@ -15,6 +14,7 @@ import static io.kintsugi.contract.importer.SiteBucketContract.DELETE_REPLICA_BU
 import static io.kintsugi.contract.importer.SiteBucketContract.DELETE_REPLICA_OBJECTS;
 import static io.kintsugi.contract.importer.SiteBucketContract.EXPORT_SITE_BUCKETS;
 import static io.kintsugi.contract.importer.SiteBucketContract.LIST_REPLICA_BUCKETS;
+import static io.kintsugi.contract.retention.BucketRestoreContract.CREATE_RESTORE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.common.journal.StoredPolicyCodec;
@@ -31,6 +31,7 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
+import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
@@ -41,6 +42,7 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
 import io.kintsugi.contract.catalog.SiteClosure;
 import io.kintsugi.contract.importer.KeptVersionContract;
 import io.kintsugi.contract.importer.KeptVersionContract.DiscardKept;
+import io.kintsugi.contract.importer.KeptVersionContract.KeepVersion;
 import io.kintsugi.contract.importer.KeptVersionContract.ListKept;
 import io.kintsugi.contract.importer.KeptVersionContract.OverwrittenChange;
 import io.kintsugi.contract.importer.SiteBucketContract;
@@ -61,9 +63,6 @@ import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.contract.risk.Risk;
-import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
-import io.kintsugi.contract.importer.KeptVersionContract.KeepVersion;
-import org.awaitility.Awaitility;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.bus.RpcMethod;
@@ -76,6 +75,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
@@ -258,6 +258,7 @@ class ReplicaBucketIT {
     become("primary");
     catalog.sql("UPDATE bucket SET quota_bytes = NULL, quota_objects = NULL");
     catalog.call(COMMIT_OBJECT, write(NAME, "own"));
+    catalog.sql("UPDATE version SET created = now() WHERE key = 'own'");
     catalog.call(CatalogContract.DELETE_OBJECTS, deletion("own", "null"));
     var read = new HeadObject(NAME, "kept", kept.versionId());
     catalog.call(CatalogContract.HEAD_OBJECT, read);
@@ -289,7 +290,8 @@ class ReplicaBucketIT {
     catalog.sql(
         "UPDATE version SET attributes = '{\"acl\":\"AllUsers=READ\"}'"
             + " WHERE bucket_id IN (SELECT bucket_id FROM bucket WHERE name <> 'private')");
-    var renewed = "SELECT count(*) FROM bucket_document WHERE kind = 'acl-generation' AND content <> '0'";
+    var renewed =
+        "SELECT count(*) FROM bucket_document WHERE kind = 'acl-generation' AND content <> '0'";
 
     try (var _ = CatalogFixture.onSameDatabase(catalog, JsonObject.of("publicAcls", false))) {
       Awaitility.await().until(() -> catalog.sql(renewed) > 0);

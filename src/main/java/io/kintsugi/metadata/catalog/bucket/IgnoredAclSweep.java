@@ -1,9 +1,9 @@
 package io.kintsugi.metadata.catalog.bucket;
 
-import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
@@ -14,11 +14,11 @@ import java.time.Duration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Voids the public ACL entries that a node ignores because `s3.public_acls` is off, so that turning
-/// the setting on publishes nothing.
+/// Voids the public ACL entries that a node ignores because `s3.public_acls` is off, so that
+/// turning the setting on publishes nothing.
 ///
-/// They were stored by 1.0.0-rc.3, or while the setting was on. Each bucket that has one and no block
-/// of its own gets a new `AclGeneration`. A replica bucket gets it from its primary.
+/// They were stored by 1.0.0-rc.3, or while the setting was on. Each bucket that has one and no
+/// block of its own gets a new `AclGeneration`. A replica bucket gets it from its primary.
 public final class IgnoredAclSweep {
   private static final Logger LOG = LoggerFactory.getLogger(IgnoredAclSweep.class);
   private static final Duration RETRY_DELAY = Duration.ofSeconds(5);

@@ -63,7 +63,9 @@ public final class ObjectRepository {
 
   private static final String FIND_KEPT =
       FIND_BY_ID.replace(
-          "v.deleted_seq IS NULL", "v.retained AND v.attributes ->> 'import:kept' IS NOT NULL" + " AND NOT is_of_former_bucket(v.bucket_id, v.created, v.committed)");
+          "v.deleted_seq IS NULL",
+          "v.retained AND v.attributes ->> 'import:kept' IS NOT NULL"
+              + " AND NOT is_of_former_bucket(v.bucket_id, v.created, v.committed)");
 
   private static final String FIND_NULL_VERSION =
       "SELECT b.bucket_id, b.versioning, "

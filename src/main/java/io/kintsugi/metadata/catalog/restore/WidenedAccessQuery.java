@@ -1,6 +1,5 @@
 package io.kintsugi.metadata.catalog.restore;
 
-import java.util.Optional;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.contract.retention.BucketRestoreContract.ListHistory;
@@ -12,10 +11,11 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.SqlConnection;
 import java.time.Instant;
+import java.util.Optional;
 
 /// Finds out whether access to a bucket has been widened since the time that a restore goes back
-/// to. Without a time, that is the deletion of the selected data. Giving a bucket's name to
-/// another counts too, where 1.0.0-rc.3 has mixed the two.
+/// to. Without a time, that is the deletion of the selected data. Giving a bucket's name to another
+/// counts too, where 1.0.0-rc.3 has mixed the two.
 ///
 /// Only one page of a selection is examined. For the rest, any earlier deletion in the bucket
 /// counts, and a bucket with versioning is assumed to have one.

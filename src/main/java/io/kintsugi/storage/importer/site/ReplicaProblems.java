@@ -1,10 +1,10 @@
 package io.kintsugi.storage.importer.site;
 
-import io.kintsugi.contract.importer.SiteBacklogContract.KeptRestriction;
 import io.kintsugi.contract.importer.ImportContract.ImportIssue;
 import io.kintsugi.contract.importer.ReplicationContract.SiteProblem;
 import io.kintsugi.contract.importer.ReplicationContract.SiteProblemCode;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogSummary;
+import io.kintsugi.contract.importer.SiteBacklogContract.KeptRestriction;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.UntrustedText;

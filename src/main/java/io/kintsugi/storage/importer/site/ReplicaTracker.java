@@ -1,9 +1,7 @@
 package io.kintsugi.storage.importer.site;
 
-import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.ImportContract.ImportIssue;
-import io.kintsugi.core.UntrustedText;
-import java.util.Objects;
+import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.ReplicationContract.SiteProblem;
 import io.kintsugi.contract.importer.ReplicationContract.SiteProblemCode;
 import io.kintsugi.contract.importer.ReplicationContract.SiteProgress;
@@ -15,11 +13,13 @@ import io.kintsugi.contract.importer.SiteFeedContract.ReadSiteChanges;
 import io.kintsugi.contract.importer.SiteFeedContract.ReplicaReport;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteChanges;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.UntrustedText;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// What a primary knows about the replica of one link.

@@ -1,6 +1,5 @@
 package io.kintsugi.storage.importer.site;
 
-import java.util.stream.Stream;
 import static io.kintsugi.core.diagnostics.InvariantCheck.holds;
 
 import io.kintsugi.common.lease.LeaseTerm;
@@ -51,6 +50,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -103,7 +103,8 @@ final class SiteFollower {
   private final IdentityApplier identities;
   private final BacklogScheduler scheduler;
   private FollowerState state = new Idle();
-  private BacklogSummary summary = new BacklogSummary(null, 0, null, false, List.of(), List.of(), List.of());
+  private BacklogSummary summary =
+      new BacklogSummary(null, 0, null, false, List.of(), List.of(), List.of());
   private long summaryExpiryNanos;
 
   private Patrol patrol = Patrol.START;
@@ -212,7 +213,11 @@ final class SiteFollower {
             progress.completeUpTo(),
             countKnownChanges(),
             problem == null ? null : problem.message(),
-            new ReplicaDetails(summary.entries(), progress.comparing(), replica.link.identities(), listDifferences()));
+            new ReplicaDetails(
+                summary.entries(),
+                progress.comparing(),
+                replica.link.identities(),
+                listDifferences()));
     Long due = term.nanos() + wait.plus(MAX_LATENESS).toNanos();
     dueNanos.add(due);
     return replica

@@ -388,7 +388,8 @@ class SiteFollowerIT {
     change(next::start);
     onLoop(() -> next.awaitCaughtUp(Duration.ofSeconds(20)));
 
-    assertThat(catalog.call(KeptVersionContract.LIST_OVERWRITTEN, new ListKept(null, 0, 9)).changes())
+    assertThat(
+            catalog.call(KeptVersionContract.LIST_OVERWRITTEN, new ListKept(null, 0, 9)).changes())
         .map(each -> each.key() + " " + each.former())
         .containsExactly("k {\"secret\":\"yes\"}");
     assertThat(catalog.sql("SELECT count(*) FROM site_bucket WHERE uncompared")).isZero();
