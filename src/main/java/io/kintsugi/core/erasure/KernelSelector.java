@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.slf4j.Logger;
@@ -87,8 +88,9 @@ public final class KernelSelector {
       boolean _ = NEEDED.await(delay.toNanos(), TimeUnit.NANOSECONDS);
       selectWithRetries(
           candidates(),
-          kernels -> KernelSelfTest.isStarved() ? active : KernelSelfTest.selectFastest(kernels),
-          FIRST_RETRY_DELAY,
+          KernelSelfTest::isStarved,
+          KernelSelfTest::selectFastest,
+          Thread::sleep,
           kernel -> {
             active = kernel;
             SELECTED.countDown();
@@ -101,22 +103,33 @@ public final class KernelSelector {
     }
   }
 
-  /// Reports each choice, and returns once it is a vector kernel or there is none to choose.
+  interface Sleeper {
+    void sleep(Duration delay) throws InterruptedException;
+  }
+
+  /// Reports each choice, and returns once it is a vector kernel or there is none to choose. A
+  /// postponed choice says nothing about the processor, so it does not lengthen the delay.
   static void selectWithRetries(
       List<CodingKernel> candidates,
+      BooleanSupplier isStarved,
       Function<List<CodingKernel>, CodingKernel> choose,
-      Duration firstDelay,
+      Sleeper sleeper,
       Consumer<CodingKernel> listener)
       throws InterruptedException {
-    var delay = firstDelay;
+    var delay = FIRST_RETRY_DELAY;
     while (true) {
-      var kernel = choose.apply(candidates);
+      boolean postponed = isStarved.getAsBoolean();
+      var kernel = postponed ? candidates.getLast() : choose.apply(candidates);
       listener.accept(kernel);
       if (candidates.size() == 1 || !kernel.equals(candidates.getLast())) {
         return;
       }
-      Thread.sleep(delay);
-      delay = Collections.min(List.of(delay.multipliedBy(RETRY_DELAY_FACTOR), MAX_RETRY_DELAY));
+      if (postponed) {
+        sleeper.sleep(FIRST_RETRY_DELAY);
+      } else {
+        sleeper.sleep(delay);
+        delay = Collections.min(List.of(delay.multipliedBy(RETRY_DELAY_FACTOR), MAX_RETRY_DELAY));
+      }
     }
   }
 }

@@ -188,8 +188,27 @@ class KernelSelectorTest {
     var choices = List.of(ScalarKernel.INSTANCE, ScalarKernel.INSTANCE, vector).iterator();
     var chosen = new ArrayList<CodingKernel>();
 
-    KernelSelector.selectWithRetries(candidates, _ -> choices.next(), Duration.ZERO, chosen::add);
+    KernelSelector.selectWithRetries(
+        candidates, () -> false, _ -> choices.next(), _ -> {}, chosen::add);
 
     assertThat(chosen).containsExactly(ScalarKernel.INSTANCE, ScalarKernel.INSTANCE, vector);
+  }
+
+  @Test
+  void postponedChoiceDoesNotLengthenTheDelay() throws InterruptedException {
+    var candidates = KernelSelector.candidates();
+    var starved = List.of(true, true, true, false, false, true, false).iterator();
+    var choices =
+        List.of(ScalarKernel.INSTANCE, ScalarKernel.INSTANCE, candidates.getFirst()).iterator();
+    var delaySeconds = new ArrayList<Long>();
+
+    KernelSelector.selectWithRetries(
+        candidates,
+        starved::next,
+        _ -> choices.next(),
+        delay -> delaySeconds.add(delay.toSeconds()),
+        _ -> {});
+
+    assertThat(delaySeconds).containsExactly(30L, 30L, 30L, 30L, 90L, 30L);
   }
 }
