@@ -157,6 +157,26 @@ class S3ProtocolIT {
   }
 
   @ParameterizedTest
+  @CsvSource({"4, false", "4, true", "3000000, false", "3000000, true"})
+  void wrongContentMd5ChangesNothing(int sizeBytes, boolean encrypted) throws IOException {
+    var path = "/plain/md5-" + sizeBytes + encrypted;
+    var encryption = encrypted ? "x-amz-server-side-encryption: AES256" : "x-amz-meta-sse: no";
+    var body = "a".repeat(sizeBytes);
+    var damaged = "b" + body.substring(1);
+    var md5 = "Content-MD5: " + checksum(ChecksumAlgorithm.MD5, body);
+
+    var etag = ok("PUT " + path, body, md5, encryption).headers().get("etag");
+    assertError(send("PUT " + path, damaged, md5, encryption), 400, "BadDigest");
+    assertThat(ok("HEAD " + path, "").headers().get("etag")).isNotNull().isEqualTo(etag);
+
+    var upload = createUpload(path, encryption);
+    ok("PUT " + upload + "&partNumber=1", body, md5);
+    assertError(send("PUT " + upload + "&partNumber=1", damaged, md5), 400, "BadDigest");
+    assertThat(complete(upload, part(1, body, "")).status()).isEqualTo(200);
+    assertThat(ok("GET " + path, "", "Range: bytes=0-1").body()).isEqualTo("aa");
+  }
+
+  @ParameterizedTest
   @EnumSource
   void storesChecksumFromHeader(ChecksumAlgorithm algorithm) throws IOException {
     var value = checksum(algorithm, "data");

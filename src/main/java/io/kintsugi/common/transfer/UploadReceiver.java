@@ -109,6 +109,12 @@ public final class UploadReceiver {
         "The body is longer than its declared size", FailureReason.INCOMPLETE_BODY);
   }
 
+  public static KintsugiException wrongMd5() {
+    return KintsugiException.invalid(
+        "The Content-MD5 you specified did not match what was received.",
+        FailureReason.CHECKSUM_MISMATCH);
+  }
+
   /// Returns the text that the stream ended with.
   public @Nullable String trailer() {
     return body == null ? null : body.trailer();

@@ -55,9 +55,9 @@ public final class ObjectContract {
   /// Stores an object and responds after the commit. Send it with `requestWithBody`. Not
   /// idempotent: each request writes a new version.
   ///
-  /// Fails with `NOT_FOUND` (bucket), `INVALID_REQUEST` (wrong body size), `PRECONDITION_FAILED`,
-  /// `STORAGE_ERROR` (origins full), `UNAVAILABLE` (too few origins or overload) or `TIMEOUT`
-  /// (commit outcome unknown).
+  /// Fails with `NOT_FOUND` (bucket), `INVALID_REQUEST` (wrong body size or MD5),
+  /// `PRECONDITION_FAILED`, `STORAGE_ERROR` (origins full), `UNAVAILABLE` (too few origins or
+  /// overload) or `TIMEOUT` (commit outcome unknown).
   public static final RpcMethod<PutObject, ObjectStored> PUT_OBJECT =
       new RpcMethod<>("object.call.put-object.v1", PutObject.class, ObjectStored.class, 300_000);
 
@@ -126,6 +126,8 @@ public final class ObjectContract {
   /// @param attributes the initial attributes of the version
   /// @param encryption null to store plaintext; the caller applies the bucket's default
   /// @param event the bucket event that the write causes; null for a plain PUT
+  /// @param contentMd5 the hex MD5 that the body must have, or null. It is compared with the ETag,
+  ///   so the caller must verify it itself with SSE-C, whose ETag is that of the ciphertext.
   public record PutObject(
       String bucket,
       String key,
@@ -138,7 +140,8 @@ public final class ObjectContract {
       Map<String, String> attributes,
       @Nullable EncryptionRequest encryption,
       @Nullable String caller,
-      @Nullable BucketEventType event) {
+      @Nullable BucketEventType event,
+      @Nullable String contentMd5) {
     public PutObject {
       headers = Map.copyOf(headers);
       metadata = Map.copyOf(metadata);
@@ -206,6 +209,9 @@ public final class ObjectContract {
       @Nullable String publicId,
       @Nullable Instant cachedAt) {}
 
+  /// A part to store.
+  ///
+  /// @param contentMd5 as in [PutObject]
   public record PutPart(
       String bucket,
       String key,
@@ -214,7 +220,8 @@ public final class ObjectContract {
       long sizeBytes,
       StreamOffer body,
       @Nullable CustomerKey customerKey,
-      @Nullable String caller) {}
+      @Nullable String caller,
+      @Nullable String contentMd5) {}
 
   /// A committed part.
   ///

@@ -54,7 +54,7 @@ final class PutObjectHandler {
             request.metadata(),
             Instant.EPOCH,
             request.attributes());
-    var body = new StreamedBody(request.body(), request.caller());
+    var body = new StreamedBody(request.body(), request.caller(), request.contentMd5());
     activeBodies.add(request.body());
     return jobFactory
         .forObject(request.bucket(), request.key(), request.sizeBytes(), info, request.encryption())
@@ -63,7 +63,7 @@ final class PutObjectHandler {
   }
 
   Future<PartStored> putPart(PutPart request) {
-    var body = new StreamedBody(request.body(), request.caller());
+    var body = new StreamedBody(request.body(), request.caller(), request.contentMd5());
     activeBodies.add(request.body());
     return jobFactory
         .forPart(
@@ -80,9 +80,11 @@ final class PutObjectHandler {
   private final class StreamedBody implements WritePipeline.Body {
     private final StreamOffer offer;
     private final @Nullable String caller;
+    private final @Nullable String contentMd5;
     private @Nullable String trailer;
 
-    StreamedBody(StreamOffer offer, @Nullable String caller) {
+    StreamedBody(StreamOffer offer, @Nullable String caller, @Nullable String contentMd5) {
+      this.contentMd5 = contentMd5;
       this.offer = offer;
       this.caller = caller;
     }
@@ -90,6 +92,11 @@ final class PutObjectHandler {
     @Override
     public @Nullable String caller() {
       return caller;
+    }
+
+    @Override
+    public @Nullable String expectedMd5() {
+      return contentMd5;
     }
 
     @Override

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
 import io.kintsugi.common.checksum.Digests;
+import io.kintsugi.common.transfer.UploadReceiver;
 import io.kintsugi.contract.model.checksum.BodyChecksum;
 import io.kintsugi.contract.model.object.ByteRange;
 import io.kintsugi.contract.model.object.ObjectInfo;
@@ -117,6 +118,7 @@ public final class S3FakeStorage extends VerticleBase {
           .compose(_ -> Promise.<ObjectContract.ObjectStored>promise().future());
     }
     return collect(source, request.sizeBytes())
+        .map(bytes -> requireMd5(bytes, request.contentMd5()))
         .onFailure(_ -> events.add("put " + request.key()))
         .map(bytes -> {
           var info =
@@ -134,6 +136,13 @@ public final class S3FakeStorage extends VerticleBase {
           return new ObjectContract.ObjectStored(
               stored.versionId(), info, catalog.publicId(request.bucket(), stored), null);
         });
+  }
+
+  private static byte[] requireMd5(byte[] bytes, @Nullable String expected) {
+    if (expected != null && !expected.equals(md5(bytes))) {
+      throw UploadReceiver.wrongMd5();
+    }
+    return bytes;
   }
 
   private static void injectFault(String key) {
@@ -157,6 +166,7 @@ public final class S3FakeStorage extends VerticleBase {
   private Future<ObjectContract.PartStored> putPart(ObjectContract.PutPart request) {
     var source = env().streams().accept(request.body(), StreamTransport.OBJECT_WINDOW_BYTES);
     return collect(source, request.sizeBytes())
+        .map(bytes -> requireMd5(bytes, request.contentMd5()))
         .map(bytes ->
             new ObjectContract.PartStored(
                 uploads.put(

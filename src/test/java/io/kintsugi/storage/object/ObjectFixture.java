@@ -204,6 +204,7 @@ public final class ObjectFixture extends VerticleBase {
                 Map.of(),
                 null,
                 null,
+                null,
                 null),
         body,
         BodyEnd.END);
@@ -224,6 +225,7 @@ public final class ObjectFixture extends VerticleBase {
                 offer,
                 Map.of(),
                 EncryptionRequest.SSE_S3,
+                null,
                 null,
                 null),
         body,
@@ -255,6 +257,7 @@ public final class ObjectFixture extends VerticleBase {
                 Map.of(),
                 null,
                 null,
+                null,
                 null),
         body,
         ending);
@@ -263,7 +266,7 @@ public final class ObjectFixture extends VerticleBase {
   Future<PartStored> putPartAsync(String key, String uploadId, int number, Buffer body) {
     return sendRequest(
         ObjectContract.PUT_PART,
-        (offer, size) -> new PutPart(BUCKET, key, uploadId, number, size, offer, null, null),
+        (offer, size) -> new PutPart(BUCKET, key, uploadId, number, size, offer, null, null, null),
         body,
         BodyEnd.END);
   }
@@ -282,6 +285,7 @@ public final class ObjectFixture extends VerticleBase {
             WritePrecondition.NONE,
             sink.offer(),
             Map.of(),
+            null,
             null,
             null,
             null);

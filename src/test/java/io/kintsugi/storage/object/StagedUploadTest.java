@@ -44,6 +44,7 @@ class StagedUploadTest extends ObjectTestBase {
               Map.of(),
               null,
               null,
+              null,
               null);
       fixture.env().bus().requestWithBody(sink, ObjectContract.PUT_OBJECT, request);
       return fixture.pollUntil(() -> !sink.writeQueueFull(), 1500).map(sink);

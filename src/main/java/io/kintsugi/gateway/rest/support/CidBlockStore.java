@@ -137,6 +137,7 @@ public final class CidBlockStore {
             Map.of(),
             null,
             null,
+            null,
             null);
     var stored = env.bus().requestWithBody(sink, ObjectContract.PUT_OBJECT, request);
     if (bytes.length() > 0) {

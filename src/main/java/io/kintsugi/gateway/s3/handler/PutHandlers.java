@@ -12,6 +12,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.gateway.s3.http.RequestBodyPump;
+import io.kintsugi.gateway.s3.http.RequestBodyVerifier;
 import io.kintsugi.gateway.s3.http.S3Exchange;
 import io.kintsugi.gateway.s3.http.S3RequestContext;
 import io.kintsugi.gateway.s3.protocol.ChecksumHeaders;
@@ -29,7 +30,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// Handles PutObject and UploadPart. The stream to storage ends only after the declared length,
-/// signatures and checksums are verified, so an invalid body never becomes visible.
+/// signatures and checksums are verified, so an invalid body never becomes visible. The storage
+/// compares Content-MD5 with the ETag, except with SSE-C, whose ETag is that of the ciphertext.
 public final class PutHandlers {
   public static final String VERSION_ID_HEADER = "x-amz-version-id";
 
@@ -69,9 +71,14 @@ public final class PutHandlers {
     var encryption = RequestEncryption.forNewObject(context);
     var info = ObjectHeaders.parseInfo(head, size, env.clock().instant());
     var headers = StoredHeaders.withChecksum(info.headers(), checksumForFooters(head));
+    var verifier = newVerifier(context, size, ChecksumHeaders.parseAlgorithm(head));
+    var contentMd5 =
+        encryption == null || encryption.customerKey() == null ? verifier.delegateMd5() : null;
     return store(
             context,
             size,
+            verifier,
+            ChecksumHeaders::forObject,
             sink ->
                 env.bus()
                     .requestWithBody(
@@ -89,7 +96,8 @@ public final class PutHandlers {
                             attributes,
                             encryption,
                             context.caller(),
-                            context.creationEvent()))
+                            context.creationEvent(),
+                            contentMd5))
                     .map(stored -> {
                       VersionStateHeaders.addExpiration(context, put.key(), stored.info());
                       addVersionHeader(context.exchange(), stored.publicId());
@@ -134,10 +142,13 @@ public final class PutHandlers {
       long size,
       CatalogMultipartContract.Upload upload) {
     var scheme = ChecksumScheme.fromHeaders(upload.info().headers());
+    var verifier = newVerifier(context, size, scheme == null ? null : scheme.algorithm());
+    var customerKey = EncryptionHeaders.customerKey(context.head());
+    var contentMd5 = customerKey == null ? verifier.delegateMd5() : null;
     return store(
             context,
             size,
-            scheme == null ? null : scheme.algorithm(),
+            verifier,
             ObjectChecksum::toHeaders,
             sink ->
                 env.bus()
@@ -151,8 +162,9 @@ public final class PutHandlers {
                             put.number(),
                             size,
                             sink.offer(),
-                            EncryptionHeaders.customerKey(context.head()),
-                            context.caller()))
+                            customerKey,
+                            context.caller(),
+                            contentMd5))
                     .map(stored -> {
                       RequestEncryption.addResponseHeaders(context, stored.encryption());
                       return stored.etag();
@@ -170,23 +182,28 @@ public final class PutHandlers {
     return store(
         context,
         sizeBytes,
-        ChecksumHeaders.parseAlgorithm(context.head()),
+        newVerifier(context, sizeBytes, ChecksumHeaders.parseAlgorithm(context.head())),
         ChecksumHeaders::forObject,
         sendRequest);
   }
 
   /// @param algorithm the checksum that the body must get, or null for whichever the client sends
-  private Future<Void> store(
-      S3RequestContext context,
-      long sizeBytes,
-      @Nullable ChecksumAlgorithm algorithm,
-      Function<ObjectChecksum, Map<String, String>> toResponseHeaders,
-      Function<ByteStreamSink, Future<String>> sendRequest) {
-    var exchange = context.exchange();
+  private static RequestBodyVerifier newVerifier(
+      S3RequestContext context, long sizeBytes, @Nullable ChecksumAlgorithm algorithm) {
     var verifier = context.newVerifier(sizeBytes, true);
     if (algorithm != null) {
       verifier.requireChecksum(algorithm);
     }
+    return verifier;
+  }
+
+  private Future<Void> store(
+      S3RequestContext context,
+      long sizeBytes,
+      RequestBodyVerifier verifier,
+      Function<ObjectChecksum, Map<String, String>> toResponseHeaders,
+      Function<ByteStreamSink, Future<String>> sendRequest) {
+    var exchange = context.exchange();
     var sink = env.streams().offer();
     var pump = new RequestBodyPump(exchange, verifier, new SinkTarget(sink));
     exchange.onDisconnect(() -> {

@@ -37,7 +37,7 @@ public final class RequestBodyVerifier {
   private final PayloadSigningMode payload;
   private final @Nullable AwsChunkedDecoder chunked;
   private final @Nullable MessageDigest sha256;
-  private final @Nullable MessageDigest md5;
+  private @Nullable MessageDigest md5;
   private final byte @Nullable [] expectedMd5;
   private @Nullable DeclaredChecksum declared;
   private long receivedBytes;
@@ -89,6 +89,15 @@ public final class RequestBodyVerifier {
           "Checksum type mismatch: expected %s, but the request has %s."
               .formatted(algorithm, declared.algorithm()));
     }
+  }
+
+  /// Leaves Content-MD5 to the storage, which computes the same digest for the ETag. Call it before
+  /// the first update.
+  ///
+  /// @return the hex MD5 that the storage must verify, or null if the client sent none
+  public @Nullable String delegateMd5() {
+    md5 = null;
+    return expectedMd5 == null ? null : HexFormat.of().formatHex(expectedMd5);
   }
 
   boolean hashesPayload() {

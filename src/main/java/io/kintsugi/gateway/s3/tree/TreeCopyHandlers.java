@@ -173,7 +173,8 @@ public final class TreeCopyHandlers {
                 NewVersionAttributes.of(context),
                 encryption,
                 context.caller(),
-                context.creationEvent()))
+                context.creationEvent(),
+                null))
         .map(stored -> {
           PutHandlers.addVersionHeader(context.exchange(), stored.publicId());
           RequestEncryption.addResponseHeaders(context, stored.info());
@@ -256,7 +257,8 @@ public final class TreeCopyHandlers {
                 opened.lengthBytes(),
                 sink.offer(),
                 EncryptionHeaders.customerKey(context.head()),
-                context.caller()))
+                context.caller(),
+                null))
         .map(stored -> CopyHandlers.toResult(context, stored));
   }
 

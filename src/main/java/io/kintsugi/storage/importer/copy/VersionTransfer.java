@@ -129,6 +129,7 @@ public final class VersionTransfer {
             attributes(identity, metadata, whole && metadata.hasDigestEtag(version)),
             encryption(metadata),
             CALLER,
+            null,
             null);
     return store(
             download,
@@ -295,7 +296,8 @@ public final class VersionTransfer {
                   sizeBytes,
                   sink.offer(),
                   null,
-                  CALLER);
+                  CALLER,
+                  null);
           var stored = context.env().bus().requestWithBody(sink, ObjectContract.PUT_PART, request);
           return store(download, sizeBytes, sink, stored, algorithm, null);
         });

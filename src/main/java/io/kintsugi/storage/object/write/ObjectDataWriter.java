@@ -232,15 +232,19 @@ public final class ObjectDataWriter implements UploadTarget {
     }
   }
 
-  /// Checks the declared size and seals the last segment.
-  Future<WriteResult> finish(@Nullable BodyChecksum checksum) {
+  /// Checks the declared size and MD5, and only then seals the last segment.
+  Future<WriteResult> finish(@Nullable BodyChecksum checksum, @Nullable String expectedMd5) {
     if (failure != null) {
       return Future.failedFuture(failure);
     }
     if (receivedBytes != job.sizeBytes()) {
       return Future.failedFuture(wrongSize("The body is shorter than its declared size"));
     }
-    return finishBody().compose(md5 -> finish(md5, checksum));
+    return finishBody()
+        .compose(md5 ->
+            expectedMd5 == null || expectedMd5.equals(md5)
+                ? sealLast(md5, checksum)
+                : Future.failedFuture(UploadReceiver.wrongMd5()));
   }
 
   /// Writes any buffered ciphertext and returns the ETag.
@@ -257,7 +261,7 @@ public final class ObjectDataWriter implements UploadTarget {
                 : etagHasher.finish());
   }
 
-  private Future<WriteResult> finish(String md5, @Nullable BodyChecksum checksum) {
+  private Future<WriteResult> sealLast(String md5, @Nullable BodyChecksum checksum) {
     var current = segment;
     if (failure != null || current == null) {
       return Future.failedFuture(failure != null ? failure : notOpen());

@@ -87,6 +87,11 @@ public final class WritePipeline {
     /// only once, because finishing a digest resets it.
     @Nullable BodyChecksum checksum();
 
+    /// Returns the hex MD5 that the client declared, if the ETag must match it.
+    default @Nullable String expectedMd5() {
+      return null;
+    }
+
     boolean isCallerWaiting();
 
     /// Returns whose turn the write takes when it has to wait for memory.
@@ -219,7 +224,7 @@ public final class WritePipeline {
     // Starting from a future ensures that a thrown exception also releases the memory.
     return Future.succeededFuture()
         .compose(_ -> body.writeTo(writer, memory))
-        .compose(_ -> writer.finish(body.checksum()))
+        .compose(_ -> writer.finish(body.checksum(), body.expectedMd5()))
         .onFailure(cause -> writer.abort(KintsugiException.from(cause)))
         .onComplete(_ -> memory.close());
   }

@@ -63,6 +63,16 @@ class RequestBodyVerifierTest {
   }
 
   @Test
+  void delegatedMd5IsNotComputed() {
+    var headers = Map.of("content-md5", "JfnnlDI7RTiF9RgfG2JNCw==");
+    var head = S3RequestHead.parse("PUT", "/b-1/k", headers.entrySet());
+    var verifier = RequestBodyVerifier.of(head, UNSIGNED, null, 9, true);
+
+    assertThat(verifier.delegateMd5()).isEqualTo("25f9e794323b453885f5181f1b624d0b");
+    assertThat(verifier.hashesPayload()).isFalse();
+  }
+
+  @Test
   void acceptsMatchingMd5() {
     assertThat(check(UNSIGNED, Map.of("content-md5", "JfnnlDI7RTiF9RgfG2JNCw=="), 9)).isEmpty();
   }

@@ -211,6 +211,7 @@ public record ObjectResource(RuntimeEnvironment env) {
                     httpRequest.access().newObjectAttributes(),
                     encryption,
                     httpRequest.caller(),
+                    null,
                     null))
         .map(stored -> RestResponse.data(toJson(key, stored.info())));
   }

@@ -208,7 +208,8 @@ public final class UploadResource {
                         size,
                         body,
                         null,
-                        httpRequest.caller())))
+                        httpRequest.caller(),
+                        null)))
         .map(part -> RestResponse.data(toJson(number, part.sizeBytes(), part.etag())));
   }
 
