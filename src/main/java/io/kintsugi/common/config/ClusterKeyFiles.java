@@ -56,7 +56,7 @@ public record ClusterKeyFiles(RootPasswords passwords) {
     }
   }
 
-  /// @param file one in the data directory
+  /// Replaces a file of the data directory atomically.
   public void write(Path file, ClusterKey key) {
     var store = file.toAbsolutePath().resolve("../..").normalize();
     boolean wraps =
