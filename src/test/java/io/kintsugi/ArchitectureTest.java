@@ -96,6 +96,8 @@ class ArchitectureTest {
   /// The static state that ADR 15 allows.
   private static final List<String> PROCESS_WIDE_STATE =
       List.of(
+          "RootPasswords.BY_PASSWORDS",
+          "RootPasswords.NONE",
           "ApiContract.loaded",
           "BlockBufferPool.IDLE",
           "BlockBufferPool.IDLE_CHUNKS",
@@ -123,6 +125,7 @@ class ArchitectureTest {
   /// Never modified after their class is initialized.
   private static final List<String> CONSTANTS_OF_MUTABLE_TYPES =
       List.of(
+          "ServerFiles.NONE",
           "BucketAccessRules.DEFAULT",
           "BucketDocuments.NONE",
           "BucketPolicy.EMPTY",

@@ -375,7 +375,6 @@ public final class KintsugiNode {
           deployer.deploy(entry, config, cancelled);
         }
         if (entry.name().equals("catalog")) {
-          serverFiles.protectKeys().run();
           membership.register(vertx, KintsugiNode::exit);
           keyRing().syncSoon();
         }
