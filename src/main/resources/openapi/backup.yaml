@@ -61,7 +61,7 @@ paths:
       summary: Restore one part of a backup
       tags: [backup]
       x-permission: admin
-      x-risks: [wider-access, object-expiry, unreadable-data, writes-stop]
+      x-risks: [wider-access, object-expiry, unreadable-data, writes-stop, lower-protection]
       parameters:
         - name: dry_run
           in: query
@@ -73,7 +73,7 @@ paths:
           schema: {type: boolean, default: false}
         - name: keep_restrictions
           in: query
-          description: Skip what would widen access, and restore the rest
+          description: Skip what would widen access, even if that risk is accepted, and restore the rest
           schema: {type: boolean, default: false}
         - name: review
           in: query

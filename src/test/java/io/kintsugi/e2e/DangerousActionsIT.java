@@ -165,6 +165,67 @@ class DangerousActionsIT {
     assertRefused("origins set disk-3 enabled=false", "writes-stop", "would have 6");
   }
 
+  /// It runs last, because the other tests count the objects.
+  @Test
+  @Order(Integer.MAX_VALUE)
+  void backupReturnsOriginsLayoutsLocksTreesAndNotifications(@TempDir Path directory)
+      throws Exception {
+    var rest = node.rest();
+    var backup = directory.resolve("backup");
+    var target = "/api/v1/notifications/targets/hook";
+    var rules = "/api/v1/notifications/buckets/kept";
+    var lock = "/api/v1/buckets/kept/object-lock";
+    var retention =
+        "{\"enabled\":true,\"default_retention\":{\"mode\":\"GOVERNANCE\",\"days\":%d}}";
+    var tree = "{\"sources\":[{\"origin\":\"share\"}],\"exclude\":[%s]}";
+    succeed("buckets add kept --layout 2+1");
+    store.put("kept", "k", new byte[] {1});
+    rest.put("/api/v1/buckets/kept", "{\"versioning\":\"Enabled\"}");
+    rest.put("/api/v1/buckets/plain", "{\"versioning\":\"Enabled\"}");
+    rest.put(lock, retention.formatted(2));
+    rest.post(
+        "/api/v1/notifications/targets",
+        JsonObject.of("name", "hook", "url", node.httpUrl() + "/hook", "enabled", false).encode());
+    rest.put(rules, "{\"rules\":[{\"target\":\"hook\",\"events\":[\"s3:ObjectCreated:*\"]}]}");
+    for (var id : List.of("share", "gone")) {
+      var path = Files.createDirectory(directory.resolve(id));
+      succeed("origins add %s local role=files path=%s".formatted(id, path));
+    }
+    rest.put("/api/v1/trees/docs", tree.formatted("\"*.tmp\""));
+    succeed("backup create " + backup);
+
+    succeed("origins set disk-3 priority=7 enabled=false");
+    succeed("origins remove gone");
+    succeed("buckets set kept --layout 2+2");
+    rest.put(lock, retention.formatted(1));
+    rest.put("/api/v1/buckets/plain/object-lock", "{\"enabled\":true}");
+    rest.delete(target + "?force=true");
+    rest.put("/api/v1/trees/docs", tree.formatted(""));
+
+    var restore = "backup restore %s --accept-risk wider-access".formatted(backup);
+    assertRefused(restore, "lower-protection", "bucket kept would survive fewer losses");
+    restore += " --accept-risk lower-protection";
+    assertThat(run(restore + " --dry-run --keep-restrictions").out())
+        .containsPattern("event-target +hook +missing +keep +restrictions are kept")
+        .contains("--keep-restrictions wins over")
+        .containsPattern("bucket-notifications +kept +missing +keep .*target hook does not exist");
+    var result = run(restore);
+    assertThat(result.code()).as(result.err()).isZero();
+    assertThat(result.out())
+        .containsPattern("origin +disk-3 +changed +restored +enabled: false now")
+        .containsPattern("origin +gone +missing +kept +a restore adds no origin")
+        .containsPattern("bucket-object-lock +kept +changed +restored +GOVERNANCE for 1d now")
+        .containsPattern("bucket-object-lock +plain +only here +kept .*cannot be turned off");
+    assertThat(rest.get("/api/v1/origins/disk-3").findValue("priority").asInt()).isEqualTo(100);
+    assertThat(rest.get("/api/v1/buckets/kept").at("/layout/m").asInt()).isOne();
+    assertThat(rest.get(rules).path("rules")).hasSize(1);
+    assertThat(rest.get("/api/v1/trees/docs").path("exclude")).hasSize(1);
+
+    rest.patch(target, "{\"max_backlog\":5}");
+    assertThat(run(restore).out()).contains("max_backlog: 5 now", "undid 1 of 3 differences");
+    assertThat(run(restore).out()).contains("undid 0 of 2 differences");
+  }
+
   @Test
   void layoutMustFitThePool() {
     assertRefused("buckets add wide --layout 2+8", "writes-stop", "needs 9 writable origins");
@@ -186,7 +247,7 @@ class DangerousActionsIT {
 
   /// The only copy belongs to a deleted small object, which soft delete retains in a pack.
   @Test
-  @Order(Integer.MAX_VALUE)
+  @Order(Integer.MAX_VALUE - 1)
   void diskWithTheOnlyCopyIsNeitherReplacedNorRemoved() throws Exception {
     succeed("buckets add scratch --layout 1+0 --soft-delete 7d");
     store.put("scratch", "k", new byte[100]);

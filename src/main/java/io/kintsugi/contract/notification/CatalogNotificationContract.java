@@ -105,6 +105,11 @@ public final class CatalogNotificationContract {
     }
   }
 
+  /// Returns what the encrypted secrets of a target are bound to.
+  public static String secretsPurpose(String name) {
+    return "notification-target/" + name;
+  }
+
   public static KintsugiException targetNotFound(String name) {
     return KintsugiException.notFound("No notification target is named '" + name + "'");
   }

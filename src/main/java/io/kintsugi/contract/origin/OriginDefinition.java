@@ -70,6 +70,17 @@ public record OriginDefinition(
     return kind == OriginKind.S3 && remote();
   }
 
+  /// Returns whether the origin may serve fewer reads or take fewer shards as `next` defines it.
+  public boolean mayBeRestrictedBy(OriginDefinition next) {
+    return enabled
+        && (!next.enabled
+            || (readEnabled && !next.readEnabled)
+            || (writeEnabled && !next.writeEnabled)
+            || next.reserveBytes > reserveBytes
+            || (next.capacityBytes > 0 && next.capacityBytes != capacityBytes)
+            || !next.domain.equals(domain));
+  }
+
   /// Creates a definition with default values.
   public static OriginDefinition of(String id, OriginKind kind, Map<String, String> settings) {
     return new OriginDefinition(

@@ -155,15 +155,18 @@ public final class OriginRegistryContract {
   /// Describes a change that the caller is about to make.
   ///
   /// @param action completes "Cannot" in a refusal
+  /// @param definitions the new definitions of origins that exist
   /// @param unhealthyIds the origins that are to be forced unhealthy
   /// @param config the new settings of the pool, or null if they stay
   public record CheckPoolChange(
       String action,
+      List<OriginDefinition> definitions,
       List<String> drainingIds,
       List<String> unhealthyIds,
       @Nullable PoolConfig config,
       AcceptedRisks accepted) {
     public CheckPoolChange {
+      definitions = List.copyOf(definitions);
       drainingIds = List.copyOf(drainingIds);
       unhealthyIds = List.copyOf(unhealthyIds);
     }

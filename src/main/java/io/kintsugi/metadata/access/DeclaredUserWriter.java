@@ -4,6 +4,7 @@ import io.kintsugi.common.sql.FeatureDatabase;
 import io.kintsugi.contract.access.AccessContract.ChosenKey;
 import io.kintsugi.contract.access.AccessContract.CreateCredential;
 import io.kintsugi.contract.access.CredentialKind;
+import io.kintsugi.contract.access.DeclaredKeyDescriptions;
 import io.kintsugi.contract.access.IdentityContract.ChangeUser;
 import io.kintsugi.contract.access.IdentityContract.DeclareUsers;
 import io.kintsugi.contract.access.IdentityContract.DeclaredKey;
@@ -31,8 +32,8 @@ record DeclaredUserWriter(
     CredentialIssuer issuer,
     CredentialLineage lineage,
     String node) {
-  static final String DESCRIPTION = "Declared in the configuration";
-  static final String FORMER_DESCRIPTION = "No longer declared in the configuration";
+  static final String DESCRIPTION = DeclaredKeyDescriptions.DECLARED;
+  static final String FORMER_DESCRIPTION = DeclaredKeyDescriptions.FORMER;
 
   private static final Logger LOG = LoggerFactory.getLogger(DeclaredUserWriter.class);
 

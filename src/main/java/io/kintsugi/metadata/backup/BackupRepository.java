@@ -12,7 +12,6 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Reads and writes the tables of all [BackupScope]s in a single transaction. All methods block.
@@ -66,7 +65,7 @@ final class BackupRepository {
 
   /// Closing the connection without a commit discards a dry run or a failed restore.
   RestoreReport write(
-      BackupArchive archive, RestorePlan plan, Set<String> runningIds, KeyRing keys, Instant now) {
+      BackupArchive archive, RestorePlan plan, PoolState pool, KeyRing keys, Instant now) {
     try (var connection = database.connect()) {
       begin(connection, Connection.TRANSACTION_READ_COMMITTED);
       var cluster = cluster(connection);
@@ -79,12 +78,16 @@ final class BackupRepository {
       var skipped = new ArrayList<String>();
       var policies = new ArrayList<String>();
       var identities = new IdentityRestore(plan);
+      var targets =
+          new SchemaTables(connection, BackupScope.find(BackupScope.CATALOG).orElseThrow())
+              .read(NotificationRestore.TABLE);
+      var notifications = new NotificationRestore(targets, keys, plan);
       BackupPage page = null;
       for (var dump : archive.schemas()) {
         if (dump.feature().equals(PolicyBackup.FEATURE) && dump.version() <= PolicyBackup.VERSION) {
           policies.addAll(PolicyBackup.plan(connection, dump, plan));
           written.add(new TableRows(dump.feature() + ".policy", policies.size()));
-          BucketSettingsBackup.plan(connection, dump, plan);
+          BucketSettingsBackup.plan(connection, dump, pool, notifications, plan);
           page = PolicyBackup.findPage(dump).orElse(null);
           continue;
         }
@@ -108,7 +111,11 @@ final class BackupRepository {
         written.addAll(tables.restore(dump, plan));
         tables
             .compare(dump, HealthOverrideRestore.TABLE)
-            .ifPresent(table -> HealthOverrideRestore.plan(table, runningIds, now, plan));
+            .ifPresent(table -> HealthOverrideRestore.plan(table, pool.enabledIds(), now, plan));
+        tables
+            .compare(dump, TreeRestore.TABLE)
+            .ifPresent(table -> TreeRestore.plan(table, pool.originIds(), plan));
+        tables.compare(dump, NotificationRestore.TABLE).ifPresent(notifications::planTargets);
       }
       plan.conclude();
       if (!plan.request().dryRun()) {

@@ -66,9 +66,8 @@ record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule>
               Map.of(
                   "origin_secret", new AddMissing(ORIGIN_NOT_REMOVED),
                   "user_quota", new Planned(),
-                  "origin_definition", new ListOnly(),
-                  "tree", new ListOnly(),
-                  "notification_target", new ListOnly(),
+                  "tree", new Delegated(),
+                  "notification_target", new Delegated(),
                   "health_override", new Delegated())));
 
   private static final Map<String, Listing> LISTINGS =
@@ -80,7 +79,6 @@ record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule>
               new Listing("origin-credentials", "origin_id", "they were replaced or removed since"),
           "catalog.health_override",
               new Listing("health-override", "origin_id", "it has expired or was replaced"),
-          "catalog.origin_definition", new Listing("origin", "origin_id", ONLY_LISTED),
           "catalog.tree", new Listing("tree", "name", ONLY_LISTED),
           "catalog.notification_target", new Listing("event-target", "name", ONLY_LISTED));
 
@@ -94,9 +92,6 @@ record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule>
 
   /// [IdentityRestore] decides on each row.
   record Planned() implements TableRule {}
-
-  /// The table is backed up and compared, but its feature must check and carry out any change.
-  record ListOnly() implements TableRule {}
 
   /// The table is backed up, and a restore asks its feature to make each change.
   record Delegated() implements TableRule {}

@@ -3,6 +3,7 @@ package io.kintsugi.metadata.backup;
 import static io.kintsugi.core.VirtualThreads.async;
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.common.journal.JournaledWriter;
 import io.kintsugi.common.lease.SingletonRunner;
 import io.kintsugi.common.sql.PgConnectionConfig;
@@ -19,8 +20,12 @@ import io.kintsugi.contract.metadata.BackupContract.MetricsPart;
 import io.kintsugi.contract.metadata.BackupContract.RestoreBackup;
 import io.kintsugi.contract.metadata.BackupContract.RestoreReport;
 import io.kintsugi.contract.metadata.BackupContract.TableRows;
+import io.kintsugi.contract.origin.OriginCapacityContract;
+import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
+import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.ListViews;
+import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
 import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -33,12 +38,11 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -128,11 +132,12 @@ public final class BackupVerticle extends FeatureVerticle<BackupVerticle.Setting
     if (history == null) {
       return encode(part.archive(), part.next(), List.of());
     }
+    var archive = part.archive().with(OriginSettingsBackup.dump(listOrigins(env)));
     try {
-      return encode(part.archive().with(history.await()), part.next(), List.of());
+      return encode(archive.with(history.await()), part.next(), List.of());
     } catch (RuntimeException e) {
       LOG.warn("Backup omits the metrics history cause=\"{}\"", e.getMessage());
-      return encode(part.archive(), part.next(), List.of(HistoryBackup.FEATURE));
+      return encode(archive, part.next(), List.of(HistoryBackup.FEATURE));
     }
   }
 
@@ -170,12 +175,41 @@ public final class BackupVerticle extends FeatureVerticle<BackupVerticle.Setting
   private RestoreReport planTables(
       RuntimeEnvironment env, BackupArchive archive, RestorePlan plan) {
     var now = env.clock().instant();
+    var origins = listOrigins(env);
+    var changed =
+        archive
+            .find(OriginSettingsBackup.FEATURE)
+            .map(dump -> OriginSettingsBackup.plan(dump, origins, plan))
+            .orElse(List.of());
+    var definitions = new HashMap<String, OriginDefinition>();
+    origins.forEach(view -> definitions.put(view.definition().id(), view.definition()));
+    var restricted = new ArrayList<OriginDefinition>();
+    for (var next : changed) {
+      if (requireNonNull(definitions.put(next.id(), next)).mayBeRestrictedBy(next)) {
+        restricted.add(next);
+      }
+    }
+    checkPool(env, archive, restricted, plan);
+    var space = env.bus().call(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
+    var pool = new PoolState(definitions, new PoolCapacity(space));
+    var tables = archive.without(OriginSettingsBackup.FEATURE);
+    return onWorker(() -> repository().write(tables, plan, pool, keys(), now));
+  }
+
+  /// Judges the changes of the pool together, so that a refusal comes before the first of them. An
+  /// origin that the restore enables does not count yet, because it may not work.
+  private void checkPool(
+      RuntimeEnvironment env,
+      BackupArchive archive,
+      List<OriginDefinition> restricted,
+      RestorePlan plan) {
+    var now = env.clock().instant();
     var accepted = plan.request().accepted();
     // The registry names one risk at a time.
     for (boolean checked = false; !checked; ) {
       var assumed = accepted;
       try {
-        onWorker(() -> RestoredPoolChange.find(archive, now, assumed))
+        onWorker(() -> RestoredPoolChange.find(archive, restricted, now, assumed))
             .ifPresent(change -> env.bus().call(OriginRegistryContract.CHECK_POOL_CHANGE, change));
         checked = true;
       } catch (KintsugiException e) {
@@ -187,20 +221,10 @@ public final class BackupVerticle extends FeatureVerticle<BackupVerticle.Setting
         accepted = accepted.with(risk);
       }
     }
-    var runningIds = findRunningOrigins(env, archive);
-    return onWorker(() -> repository().write(archive, plan, runningIds, keys(), now));
   }
 
-  private static Set<String> findRunningOrigins(RuntimeEnvironment env, BackupArchive archive) {
-    var overrides =
-        archive.find(BackupScope.CATALOG).flatMap(dump -> dump.find(HealthOverrideRestore.TABLE));
-    if (overrides.isEmpty() || overrides.get().rows() == 0) {
-      return Set.of();
-    }
-    return env.bus().call(OriginRegistryContract.LIST_VIEWS, new ListViews()).origins().stream()
-        .filter(view -> view.definition().enabled())
-        .map(view -> view.definition().id())
-        .collect(Collectors.toSet());
+  private static List<OriginView> listOrigins(RuntimeEnvironment env) {
+    return env.bus().call(OriginRegistryContract.LIST_VIEWS, new ListViews()).origins();
   }
 
   private RestoreReport restoreTables(

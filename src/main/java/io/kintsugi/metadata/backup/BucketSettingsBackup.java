@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNullElse;
 import io.kintsugi.common.authorization.BucketAcl;
 import io.kintsugi.common.authorization.ObjectOwnership;
 import io.kintsugi.common.authorization.PublicAccessBlock;
+import io.kintsugi.common.journal.StoredPolicyCodec;
 import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
@@ -15,18 +16,23 @@ import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.metadata.BackupContract.BackupPage;
 import io.kintsugi.contract.metadata.BackupDifference.State;
+import io.kintsugi.contract.model.object.ObjectRetention;
+import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.metadata.backup.BackupArchive.SchemaDump;
 import io.kintsugi.metadata.backup.BackupArchive.TableDump;
 import io.kintsugi.metadata.backup.RestorePlan.Finding;
+import io.kintsugi.metadata.backup.RestorePlan.Phase;
 import io.vertx.core.json.JsonObject;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.time.Instant;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// Backs up the settings of the buckets and trees in a page of [PolicyBackup], other than their
 /// policies, and plans their return through the catalog.
 ///
-/// A setting whose change would move data, or make it easier to lose, is only listed.
+/// Versioning, soft delete, encryption and Object Lock are never turned off.
 final class BucketSettingsBackup {
   private static final String TABLE = "bucket";
 
@@ -46,8 +52,9 @@ final class BucketSettingsBackup {
            ('placement', (settings || jsonb_build_object('layout', k || '+' || m, 'strategy', strategy))::text)
          ) v WHERE b.name = o.name
          UNION ALL
-         SELECT 'notifications', jsonb_agg(jsonb_build_array(rule_id, target, events, prefix, suffix)
-                                           ORDER BY position)::text
+         SELECT 'notifications', jsonb_agg(jsonb_build_object(
+                  'id', rule_id, 'kind', kind, 'arn', arn, 'events', events, 'prefix', prefix,
+                  'suffix', suffix, 'set_by', set_by) ORDER BY position)::text
            FROM notification_rule WHERE bucket = o.name) setting WHERE content IS NOT NULL)
       """;
 
@@ -93,9 +100,10 @@ final class BucketSettingsBackup {
 
     private String describe() {
       return switch (kind) {
-        case "quota", "placement" -> DifferenceText.ofFields(parse(saved), parse(current));
+        case "quota" -> DifferenceText.ofFields(parse(saved), parse(current));
         case "soft-delete" -> DifferenceText.ofValues(toPeriod(saved), toPeriod(current));
-        case "cors", "notifications" -> "";
+        case "cors" -> "";
+        case "object-lock" -> DifferenceText.ofValues(describeLock(saved), describeLock(current));
         default -> DifferenceText.ofValues(saved, current);
       };
     }
@@ -116,7 +124,13 @@ final class BucketSettingsBackup {
   }
 
   /// Blocks.
-  static void plan(Connection connection, SchemaDump dump, RestorePlan plan) throws SQLException {
+  static void plan(
+      Connection connection,
+      SchemaDump dump,
+      PoolState pool,
+      NotificationRestore notifications,
+      RestorePlan plan)
+      throws SQLException {
     var page = PolicyBackup.findPage(dump).orElseGet(() -> PolicyBackup.estimatePage(dump));
     listUnmatched(connection, dump.tables().getFirst(), page, plan);
     var table = dump.find(TABLE).orElse(null);
@@ -137,8 +151,20 @@ final class BucketSettingsBackup {
                   rows.getString(1), rows.getString(2), rows.getString(3), rows.getString(4));
           if (setting.kind().equals("acl-generation")) {
             warnOfVoidAcls(setting.bucket(), rows.getString(6), plan);
+          } else if (setting.kind().equals("placement")
+              && setting.saved() != null
+              && setting.current() != null) {
+            PlacementRestore.plan(
+                setting.bucket(),
+                setting.saved(),
+                setting.current(),
+                new ExpiryRestoreGuard(connection, plan).hasContent(setting.bucket()),
+                pool.capacity(),
+                plan);
+          } else if (setting.kind().equals("notifications")) {
+            notifications.planRules(setting.bucket(), setting.saved(), setting.current());
           } else if (rows.getBoolean(5) && !setting.kind().equals("soft-delete")) {
-            // Each site has its own period of soft delete.
+            // Each site has its own placement, notifications and period of soft delete.
             plan.keep(setting.toFinding(), RestorePlan.REPLICATED);
           } else {
             planSetting(setting, plan);
@@ -221,6 +247,14 @@ final class BucketSettingsBackup {
           plan.keep(setting.toFinding(), "a restore never turns encryption off");
         }
       }
+      case "object-lock" -> {
+        if (saved != null) {
+          plan.restoreIndependently(
+              Phase.CONFIGURE, setting.toFinding(), weakensLock(saved, current), toCall(setting));
+        } else {
+          plan.keep(setting.toFinding(), "Object Lock cannot be turned off");
+        }
+      }
       case "tagging" -> setDocument(setting, false, plan);
       case "cors" -> setDocument(setting, saved != null, plan);
       case "acl" -> setDocument(setting, widensAcl(saved, current), plan);
@@ -237,18 +271,45 @@ final class BucketSettingsBackup {
         setting.toFinding(), false, bus -> bus.call(CatalogContract.UPDATE_BUCKET, request));
   }
 
-  /// The change fails if the document is no longer the one that it was judged against.
   private static void setDocument(Setting setting, boolean widens, RestorePlan plan) {
+    plan.restoreLater(setting.toFinding(), widens, toCall(setting));
+  }
+
+  /// The change fails if the document is no longer the one that it was judged against.
+  private static Consumer<MessageBus> toCall(Setting setting) {
     var request =
         new SetBucketDocument(
             setting.bucket(),
             BucketDocumentKind.ofStoredName(setting.kind()),
             setting.saved(),
             requireNonNullElse(setting.current(), ""));
-    plan.restoreLater(
-        setting.toFinding(),
-        widens,
-        bus -> bus.call(CatalogAttributeContract.SET_BUCKET_DOCUMENT, request));
+    return bus -> bus.call(CatalogAttributeContract.SET_BUCKET_DOCUMENT, request);
+  }
+
+  /// Whether new versions could be deleted sooner, or by more users.
+  private static boolean weakensLock(String saved, @Nullable String current) {
+    var before = StoredPolicyCodec.decodeObjectLock(saved).defaultRetention();
+    var now =
+        current == null ? null : StoredPolicyCodec.decodeObjectLock(current).defaultRetention();
+    return now != null
+        && (before == null
+            || (before.mode() != now.mode() && now.mode() == ObjectRetention.Mode.COMPLIANCE)
+            || before
+                .startingAt(Instant.EPOCH)
+                .until()
+                .isBefore(now.startingAt(Instant.EPOCH).until()));
+  }
+
+  private static String describeLock(@Nullable String document) {
+    if (document == null) {
+      return "off";
+    }
+    var period = StoredPolicyCodec.decodeObjectLock(document).defaultRetention();
+    return period == null
+        ? "no default retention"
+        : "%s for %s"
+            .formatted(
+                period.mode(), period.years() > 0 ? period.years() + "y" : period.days() + "d");
   }
 
   private static boolean widensAcl(@Nullable String saved, @Nullable String current) {

@@ -5,6 +5,7 @@ import static io.kintsugi.metadata.backup.IdentityRestorePlanner.isSameRow;
 import static io.kintsugi.metadata.backup.IdentityRows.expiryOf;
 
 import io.kintsugi.contract.access.AccessContract.ChosenKey;
+import io.kintsugi.contract.access.DeclaredKeyDescriptions;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.IdentityContract;
 import io.kintsugi.contract.access.IdentityContract.ReplaceKey;
@@ -32,7 +33,7 @@ record CredentialRestorePlanner(
     @Nullable String spared,
     Instant now) {
   private static final String REVOKED = "it was revoked";
-  private static final String REPLACED = "a replaced secret never returns";
+  static final String REPLACED = "a replaced secret never returns";
   private static final String EXPIRED = "it has expired";
 
   void planAll() {
@@ -150,7 +151,10 @@ record CredentialRestorePlanner(
     }
     if (!row.getString("description").equals(next.getString("description"))) {
       var finding = findChange(row, next, "description");
-      if (mayChange(next, finding) && plan.restore(finding, false)) {
+      if (DeclaredKeyDescriptions.ALL.contains(row.getString("description"))
+          || DeclaredKeyDescriptions.ALL.contains(next.getString("description"))) {
+        plan.keep(finding, "the configuration decides whether a key is declared");
+      } else if (mayChange(next, finding) && plan.restore(finding, false)) {
         next.put("description", row.getString("description"));
       }
     }

@@ -35,7 +35,7 @@ final class HealthOverrideRestore {
         var state = LabeledEnum.parse(HealthStatus.class, saved.getString("state"));
         var request =
             new ForceHealth(finding.name(), state, expiryOf(saved), plan.request().accepted());
-        plan.restoreLater(
+        plan.restoreIndependently(
             state == HealthStatus.UNHEALTHY ? Phase.RESTRICT : Phase.PROVIDE,
             finding,
             false,

@@ -44,7 +44,10 @@ final class RestorePlan {
   }
 
   /// A change that another feature makes, after the tables have been committed.
-  private record Step(Phase phase, BackupDifference difference, Consumer<MessageBus> call) {}
+  ///
+  /// @param independent whether the later steps are safe without it
+  private record Step(
+      Phase phase, BackupDifference difference, boolean independent, Consumer<MessageBus> call) {}
 
   private final RestoreBackup request;
   private final List<BackupDifference> differences = new ArrayList<>();
@@ -77,13 +80,25 @@ final class RestorePlan {
 
   /// Like [#restore], for a change that `call` makes after the transaction.
   boolean restoreLater(Finding finding, boolean widens, Consumer<MessageBus> call) {
-    return restoreLater(Phase.CONFIGURE, finding, widens, call);
+    return addStep(Phase.CONFIGURE, finding, widens, false, call);
   }
 
-  boolean restoreLater(Phase phase, Finding finding, boolean widens, Consumer<MessageBus> call) {
+  /// Like [#restoreLater], for a change that can fail for lasting reasons, such as a broken disk.
+  /// The restore then makes the other changes that do not widen access before it fails.
+  boolean restoreIndependently(
+      Phase phase, Finding finding, boolean widens, Consumer<MessageBus> call) {
+    return addStep(phase, finding, widens, true, call);
+  }
+
+  private boolean addStep(
+      Phase phase,
+      Finding finding,
+      boolean widens,
+      boolean independent,
+      Consumer<MessageBus> call) {
     boolean restores = restore(finding, widens);
     if (restores) {
-      steps.add(new Step(phase, differences.getLast(), call));
+      steps.add(new Step(phase, differences.getLast(), independent, call));
     }
     return restores;
   }
@@ -91,7 +106,7 @@ final class RestorePlan {
   /// Plans a change whose result deviates from the backup.
   void restorePartlyLater(Finding finding, String reason, Consumer<MessageBus> call) {
     differences.add(finding.decided(Action.RESTORE, false, reason));
-    steps.add(new Step(Phase.CONFIGURE, differences.getLast(), call));
+    steps.add(new Step(Phase.CONFIGURE, differences.getLast(), false, call));
   }
 
   void warn(String warning) {
@@ -151,18 +166,32 @@ final class RestorePlan {
             .thenComparing(Step::phase));
     long total = differences.stream().filter(each -> each.action() != Action.KEEP).count();
     long done = total - ordered.size();
+    var failures = new ArrayList<String>();
+    KintsugiException reported = null;
     for (var step : ordered) {
+      if (reported != null && step.difference().widensAccess()) {
+        break;
+      }
       try {
         step.call().accept(bus);
         done++;
       } catch (RuntimeException e) {
         var cause = KintsugiException.from(e);
-        throw KintsugiException.of(
-                cause.code(),
-                "The restore is incomplete: it made %d of %d changes and stopped at %s (%s). Run it again to make the rest."
-                    .formatted(done, total, step.difference().subject(), cause.text()))
-            .withCause(e);
+        // Clients repeat the restore once a risk is accepted, so they must learn of it.
+        reported = reported == null || Risk.refusedBy(cause) != null ? cause : reported;
+        failures.add("%s (%s)".formatted(step.difference().subject(), cause.text()));
+        if (!step.independent() || failures.size() == MAX_NAMED) {
+          break;
+        }
       }
+    }
+    if (reported != null) {
+      throw KintsugiException.of(
+              reported.code(),
+              "The restore is incomplete: it made %d of %d changes and failed at %s. Run it again to make the rest."
+                  .formatted(done, total, String.join(", ", failures)))
+          .withDetails(reported.details())
+          .withCause(reported);
     }
   }
 

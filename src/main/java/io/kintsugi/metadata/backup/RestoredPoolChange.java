@@ -2,6 +2,7 @@ package io.kintsugi.metadata.backup;
 
 import io.kintsugi.common.journal.StoredPolicyCodec;
 import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginRegistryContract.CheckPoolChange;
 import io.kintsugi.contract.risk.AcceptedRisks;
 import io.vertx.core.json.JsonArray;
@@ -13,13 +14,16 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /// Finds what a backup would do to the pool, whose origins may have changed since: it restores the
-/// pool's settings, and the health overrides that have not expired.
+/// settings of the pool and its origins, and the health overrides that have not expired.
 final class RestoredPoolChange {
   private RestoredPoolChange() {}
 
   /// Returns the change to check, or empty if the backup cannot restrict the pool.
   static Optional<CheckPoolChange> find(
-      BackupArchive archive, Instant now, AcceptedRisks accepted) {
+      BackupArchive archive,
+      List<OriginDefinition> restricted,
+      Instant now,
+      AcceptedRisks accepted) {
     var config =
         rows(archive, PolicyBackup.FEATURE, "policy")
             .filter(row -> "pool".equals(row.getString("kind")))
@@ -33,10 +37,11 @@ final class RestoredPoolChange {
                 row -> OffsetDateTime.parse(row.getString("expires_at")).toInstant().isAfter(now))
             .map(row -> row.getString("origin_id"))
             .toList();
-    return config == null && unhealthyIds.isEmpty()
+    return config == null && restricted.isEmpty() && unhealthyIds.isEmpty()
         ? Optional.empty()
         : Optional.of(
-            new CheckPoolChange("restore the backup", List.of(), unhealthyIds, config, accepted));
+            new CheckPoolChange(
+                "restore the backup", restricted, List.of(), unhealthyIds, config, accepted));
   }
 
   private static Stream<JsonObject> rows(BackupArchive archive, String feature, String table) {

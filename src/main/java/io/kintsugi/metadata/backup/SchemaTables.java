@@ -9,7 +9,6 @@ import io.kintsugi.metadata.backup.BackupArchive.SchemaDump;
 import io.kintsugi.metadata.backup.BackupArchive.TableDump;
 import io.kintsugi.metadata.backup.BackupScope.AddMissing;
 import io.kintsugi.metadata.backup.BackupScope.Delegated;
-import io.kintsugi.metadata.backup.BackupScope.ListOnly;
 import io.kintsugi.metadata.backup.BackupScope.MergeLog;
 import io.kintsugi.metadata.backup.BackupScope.Omit;
 import io.kintsugi.metadata.backup.BackupScope.Overwrite;
@@ -104,8 +103,7 @@ final class SchemaTables {
       if (!known.contains(table.name())) {
         throw incompatible("table " + table.name());
       }
-      if (!(scope.ruleFor(table.name()) instanceof ListOnly
-          || scope.ruleFor(table.name()) instanceof Delegated)) {
+      if (!(scope.ruleFor(table.name()) instanceof Delegated)) {
         update("LOCK TABLE " + qualify(table.name()) + " IN EXCLUSIVE MODE");
       }
     }
@@ -135,7 +133,7 @@ final class SchemaTables {
         case AddMissing missing -> written.add(new TableRows(name, addMissing(table, missing)));
         case MergeLog log -> written.add(new TableRows(name, merge(table, log)));
         case Replace _, Overwrite _ -> written.add(new TableRows(name, table.rows()));
-        case Planned _, ListOnly _, Delegated _, Omit _ -> {}
+        case Planned _, Delegated _, Omit _ -> {}
       }
     }
     for (var comparison : comparisons.entrySet()) {

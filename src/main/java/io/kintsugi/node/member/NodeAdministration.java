@@ -178,7 +178,7 @@ final class NodeAdministration {
     return env.bus()
         .request(
             OriginRegistryContract.CHECK_POOL_CHANGE,
-            new CheckPoolChange(action, ids, List.of(), null, request.accepted()));
+            new CheckPoolChange(action, List.of(), ids, List.of(), null, request.accepted()));
   }
 
   Future<NodeRemoved> remove(RemoveNode request) {

@@ -8,6 +8,7 @@ import io.kintsugi.common.journal.StoredPolicyCodec;
 import io.kintsugi.common.sql.PgConnectionConfig;
 import io.kintsugi.common.sql.SchemaMigrator;
 import io.kintsugi.common.sql.TestPostgres;
+import io.kintsugi.contract.access.DeclaredKeyDescriptions;
 import io.kintsugi.contract.analytics.AnalyticsContract;
 import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
 import io.kintsugi.contract.analytics.AnalyticsContract.Ingest;
@@ -27,6 +28,9 @@ import io.kintsugi.contract.metadata.BackupContract.RestoreBackup;
 import io.kintsugi.contract.metadata.BackupContract.RestoreReport;
 import io.kintsugi.contract.metadata.BackupContract.TableRows;
 import io.kintsugi.contract.metadata.BackupDifference.Action;
+import io.kintsugi.contract.origin.OriginCapacityContract;
+import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.OriginViews;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionPolicy;
@@ -38,6 +42,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.metadata.catalog.CatalogFenceStub;
 import io.kintsugi.testing.TestBusClient;
+import io.kintsugi.testing.TestPools;
 import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -95,6 +100,16 @@ class BackupVerticleIT {
           VALUES ('k1', 's3-key', 'zoë', 'a "key"', 'hunter2', '{}', '{"photos": "read"}', now());
         INSERT INTO origin_secret VALUES ('lost', 'old'), ('rotated', 'old'), ('removed', 'old');
         """);
+    client.runOnContext(() -> {
+      var bus = client.env().bus();
+      bus.handle(
+          OriginRegistryContract.LIST_VIEWS,
+          _ -> Future.succeededFuture(new OriginViews(List.of())));
+      bus.handle(
+          OriginCapacityContract.GET_POOL_SPACE,
+          _ -> Future.succeededFuture(TestPools.ofSizes(100, 100).space()));
+      return bus.registered();
+    });
     writeNewKey();
     var settings =
         new BackupVerticle.Settings(
@@ -334,7 +349,7 @@ class BackupVerticleIT {
   void bucketSettingsAreListedAndOnlyTheSafeOnesReturnUnasked() throws Exception {
     sql(
         """
-        INSERT INTO bucket (name, k, m, class, strategy) SELECT unnest('{gone,kept,reused}'::text[]), 1, 1, 'standard', '';
+        INSERT INTO bucket (name, k, m, class, strategy) SELECT unnest('{gone,kept,reused}'::text[]), 1, 1, 'standard', 'RoundRobin';
         INSERT INTO bucket_document VALUES ('kept', 'acl', 'ann;AllUsers=READ'), ('reused', 'acl', 'ann;AllUsers=READ')
         """);
     var backup = backup();
@@ -366,8 +381,19 @@ class BackupVerticleIT {
             "bucket-versioning kept only-here keep");
     // No catalog runs here, so the first change that needs it fails.
     assertThatThrownBy(() -> restoreAccepting(backup, null))
-        .hasMessageContaining(
-            "incomplete: it made 0 of 4 changes and stopped at bucket-quota kept");
+        .hasMessageContaining("incomplete: it made 0 of 4 changes and failed at bucket-quota kept");
+  }
+
+  @Test
+  void keyThatIsNoLongerDeclaredKeepsItsDescription() throws Exception {
+    var describe = "UPDATE access.credential SET description = '%s'";
+    sql(describe.formatted(DeclaredKeyDescriptions.DECLARED));
+    var backup = backup();
+    sql(describe.formatted(DeclaredKeyDescriptions.FORMER));
+
+    assertThat(list(restore(backup))).containsExactly("s3-key k1 changed keep");
+    assertThat(sql("SELECT description FROM access.credential"))
+        .isEqualTo(DeclaredKeyDescriptions.FORMER);
   }
 
   private void addAnn() throws SQLException {

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.notification.CatalogNotificationContract;
 import io.kintsugi.contract.notification.CatalogNotificationContract.StoredTarget;
 import io.kintsugi.contract.notification.NotificationContract.TargetChange;
 import io.kintsugi.core.KintsugiException;
@@ -115,6 +116,6 @@ final class TargetEditor {
   }
 
   private static String purpose(String name) {
-    return "notification-target/" + name;
+    return CatalogNotificationContract.secretsPurpose(name);
   }
 }

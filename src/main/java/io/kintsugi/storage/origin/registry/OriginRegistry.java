@@ -371,7 +371,7 @@ public final class OriginRegistry {
       var entry = entries.get(definition.id());
       if (entry != null
           && isChanged(definition)
-          && PoolChange.mayRestrict(entry.definition(), definition)) {
+          && entry.definition().mayBeRestrictedBy(definition)) {
         definitions.put(definition.id(), definition);
       }
     }

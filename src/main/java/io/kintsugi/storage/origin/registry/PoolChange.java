@@ -26,7 +26,7 @@ public record PoolChange(
   static PoolChange redefine(OriginDefinition current, OriginDefinition next) {
     return new PoolChange(
         "change origin " + next.id(),
-        mayRestrict(current, next) ? Map.of(next.id(), next) : Map.of(),
+        current.mayBeRestrictedBy(next) ? Map.of(next.id(), next) : Map.of(),
         Set.of(),
         Set.of(),
         Set.of(),
@@ -53,17 +53,6 @@ public record PoolChange(
 
   public static PoolChange configure(String action, PoolConfig config) {
     return new PoolChange(action, Map.of(), Set.of(), Set.of(), Set.of(), config);
-  }
-
-  /// Returns whether the origin may serve fewer reads or take fewer shards than before.
-  static boolean mayRestrict(OriginDefinition current, OriginDefinition next) {
-    return current.enabled()
-        && (!next.enabled()
-            || (current.readEnabled() && !next.readEnabled())
-            || (current.writeEnabled() && !next.writeEnabled())
-            || next.reserveBytes() > current.reserveBytes()
-            || (next.capacityBytes() > 0 && next.capacityBytes() != current.capacityBytes())
-            || !next.domain().equals(current.domain()));
   }
 
   boolean isEmpty() {

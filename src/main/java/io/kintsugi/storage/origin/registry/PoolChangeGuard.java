@@ -10,6 +10,7 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.CatalogRegistryContract;
 import io.kintsugi.contract.origin.CatalogRegistryContract.CountDependentData;
 import io.kintsugi.contract.origin.CatalogRegistryContract.DependentData;
+import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginRegistryContract.CheckPoolChange;
 import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.contract.risk.AcceptedRisks;
@@ -24,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Refuses a [PoolChange] that would lose data, make it unreadable or stop writes, unless the
@@ -86,7 +88,8 @@ public final class PoolChangeGuard {
     var change =
         new PoolChange(
             request.action(),
-            Map.of(),
+            request.definitions().stream()
+                .collect(Collectors.toMap(OriginDefinition::id, definition -> definition)),
             Set.copyOf(request.unhealthyIds()),
             Set.of(),
             Set.copyOf(request.drainingIds()),

@@ -48,7 +48,7 @@ final class BackupSummary {
       case "catalog.origin_secret" -> "Origin credentials";
       case "catalog.user_quota" -> "Quotas of users";
       case "catalog.notification_target" -> "Event targets";
-      case "catalog.origin_definition" -> "Settings of origins";
+      case "origins.origin" -> "Settings of origins";
       case "catalog.tree" -> "Trees";
       case "policies.bucket" -> "Settings of buckets";
       case "policies.policy" -> "Policies";

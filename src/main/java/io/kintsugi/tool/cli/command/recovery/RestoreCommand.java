@@ -94,11 +94,14 @@ public final class RestoreCommand extends Subcommand implements Callable<Integer
     findUnaccepted(report)
         .map(refusal ->
             refusal.path("risk").asText().equals(Risk.WIDER_ACCESS.label())
-                ? "A restore needs --accept-risk wider-access, or --keep-restrictions."
+                ? "A restore needs --accept-risk wider-access, or --keep-restrictions, which wins if both are given."
                 : "A restore needs --accept-risk %s: %s"
                     .formatted(refusal.path("risk").asText(), describe(refusal)))
         .distinct()
         .forEach(this::println);
+    if (keepRestrictions && root().acceptedRisks().contains(Risk.WIDER_ACCESS)) {
+      println("--keep-restrictions wins over --accept-risk wider-access: no access is widened.");
+    }
     long kept = report.path("differences").valueStream().filter(RestoreCommand::isKept).count();
     var counts =
         "%d of %d differences"
