@@ -280,7 +280,8 @@ public record BucketResource(RuntimeEnvironment env) {
 
   private Future<RestResponse> delete(RestRequest httpRequest) {
     var name = httpRequest.bucket();
-    var request = new DeleteBucket(name, AccessPolicy.quotaOwner(httpRequest.principal()));
+    var caller = requireNonNull(httpRequest.principal());
+    var request = new DeleteBucket(name, AccessPolicy.quotaOwner(caller));
     return requireMayDropQuota(httpRequest)
         .compose(_ -> env.bus().request(CatalogContract.DELETE_BUCKET, request))
         .map(_ -> RestResponse.data(new JsonObject().put("name", name).put("deleted", true)));
