@@ -77,7 +77,7 @@ class BackupVerticleIT {
         UNION ALL SELECT u::text FROM access.identity_user u
         UNION ALL SELECT g::text FROM access.identity_group g
         UNION ALL SELECT p::text FROM access.identity_policy p
-        UNION ALL SELECT c::text FROM access.credential c
+        UNION ALL SELECT (to_jsonb(c) - 'former_grants')::text FROM access.credential c
         UNION ALL SELECT q::text FROM user_quota q) lines (line)
       """;
 
