@@ -91,7 +91,10 @@ final class OriginSettingsBackup {
       var saved = savedById.remove(id);
       if (saved == null) {
         plan.keep(new Finding(KIND, id, State.ONLY_HERE, ""), RestorePlan.NEWER);
-      } else if (planOrigin(saved, view, plan) instanceof OriginDefinition next) {
+        continue;
+      }
+      var next = planOrigin(saved, view, plan);
+      if (next != null) {
         changed.add(next);
       }
     }
