@@ -18,7 +18,7 @@ log = logging.getLogger("mkdocs.hooks")
 REPOSITORY = Path(__file__).resolve().parents[2]
 INDEX = "docs/README.md"
 # The many short sections of these references would come before the guides in most searches.
-UNSEARCHED = ("docs/reference/event-bus/#", "docs/reference/schema/#")
+UNSEARCHED = ("docs/contributing/event-bus/#", "docs/contributing/schema/#")
 
 
 class RepositoryLinks(Extension, Treeprocessor):

@@ -111,7 +111,7 @@ class ContractTest {
 
   @Test
   void protocolReferenceListsExactlyTheDeclaredAddresses() throws Exception {
-    var page = Files.readString(Path.of("docs/reference/event-bus.md"));
+    var page = Files.readString(Path.of("docs/contributing/event-bus.md"));
     var documented = new ArrayList<String>();
     var matcher =
         java.util.regex.Pattern.compile("`([a-z0-9]+\\.(?:call|event)\\.[a-z0-9-]+\\.v[0-9]+)`")

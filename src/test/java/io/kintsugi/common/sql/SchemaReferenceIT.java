@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 
 /// Compares the schema reference with a database to which all migrations were applied.
 class SchemaReferenceIT {
-  private static final Path PAGE = Path.of("docs/reference/schema.md");
+  private static final Path PAGE = Path.of("docs/contributing/schema.md");
   private static final String REGENERATE =
       "mvn verify -Dtest=None -Dsurefire.failIfNoSpecifiedTests=false"
           + " -Dit.test=SchemaReferenceIT -Dkintsugi.regenerate=true";

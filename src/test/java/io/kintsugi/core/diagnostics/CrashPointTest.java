@@ -19,7 +19,7 @@ class CrashPointTest {
   @ParameterizedTest
   @EnumSource
   void everyPointIsUsedAndDocumented(CrashPoint point) throws IOException {
-    assertThat(Files.readString(Path.of("docs/reference/crash-points.md")))
+    assertThat(Files.readString(Path.of("docs/contributing/crash-points.md")))
         .contains("| `" + point.externalName() + "` |");
     // A point is hit directly, or passed to code that several operations share.
     var usage = Pattern.compile("CrashPoint\\." + point + "(\\.hit\\()?\\)");

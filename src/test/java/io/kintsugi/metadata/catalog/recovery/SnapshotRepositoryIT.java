@@ -242,7 +242,7 @@ class SnapshotRepositoryIT {
 
   @Test
   void schemaReferenceMarksExactlyTheTablesInSnapshots() throws IOException {
-    var page = Files.readString(Path.of("docs/reference/schema.md")).replace('\n', ' ');
+    var page = Files.readString(Path.of("docs/contributing/schema.md")).replace('\n', ' ');
     var marked =
         Stream.of(page.split(" ### ", -1))
             .skip(1)
