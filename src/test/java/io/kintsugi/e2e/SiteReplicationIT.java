@@ -262,7 +262,7 @@ class SiteReplicationIT {
     var output = "";
     for (var line : fillIn(block.group(1)).lines().toList()) {
       switch (line) {
-        case "# On A:", "# On the survivor:", "# On the primary:" -> site = a;
+        case "# On A:", "# On the surviving site:", "# On the primary:" -> site = a;
         case "# On B:", "# On the failed site:", "# On the replica:" -> site = b;
         default -> output = run(site, line);
       }
