@@ -6,6 +6,8 @@ import static io.kintsugi.contract.catalog.CatalogJournalContract.REPLAY_CHANGES
 import static io.kintsugi.contract.catalog.CatalogJournalContract.SET_FENCE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.GetHealQueue;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealQueueStats;
@@ -39,6 +41,33 @@ class CatalogScalabilityIT {
       long all = plans.rowsTouched(PartitionScanRepository.TOTALS, "bigint", "1000");
       long few = plans.rowsTouched(PartitionScanRepository.TOTALS, "bigint", "5");
       assertThat(all - few).as("objects and segments left uncounted").isGreaterThanOrEqualTo(90);
+    }
+  }
+
+  @Test
+  void concurrentHeadsShareAStatement() {
+    try (var catalog = new CatalogFixture()) {
+      catalog.createBucket("aaa");
+      catalog.put(catalog.openSession(), "aaa", "k");
+      assertThat(catalog.rowsRead("bucket", () -> sendHeadsTogether(catalog))).isLessThan(50);
+    }
+  }
+
+  private static void sendHeadsTogether(CatalogFixture catalog) {
+    try (var connection = catalog.connect();
+        var statement = connection.createStatement()) {
+      connection.setAutoCommit(false);
+      statement.execute("LOCK object");
+      var heads = new ArrayList<Future<?>>();
+      for (int i = 0; i < 200; i++) {
+        heads.add(
+            catalog.bus.request(CatalogContract.HEAD_OBJECT, new HeadObject("aaa", "k", null)));
+      }
+      catalog.awaitLockWaiters(1);
+      connection.rollback();
+      CatalogFixture.await(Future.all(heads));
+    } catch (SQLException e) {
+      throw new AssertionError(e);
     }
   }
 

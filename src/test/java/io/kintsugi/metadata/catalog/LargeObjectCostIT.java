@@ -12,6 +12,7 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.DeletedKey;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
 import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
 import io.kintsugi.contract.catalog.CatalogContract.SampleVerification;
 import io.kintsugi.contract.catalog.CatalogContract.VerificationSample;
@@ -120,6 +121,15 @@ class LargeObjectCostIT {
     assertThat(ordinals("backups", 0, Long.MAX_VALUE)).hasSize(PARTS);
     assertThat(catalog.rowsRead("segment", () -> ordinals("backups", 1L << 32, 1L << 32)))
         .isLessThan(100);
+  }
+
+  @Test
+  void headReturnsPartSizesThatABatchOmits() {
+    assertThat(
+            catalog
+                .call(CatalogContract.HEAD_OBJECT, new HeadObject("backups", "1", null))
+                .partSizes())
+        .hasSize(PARTS);
   }
 
   @Test

@@ -7,20 +7,21 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 
-/// Looks up the current versions of several keys and their shard locations in one statement.
+/// Looks up the current versions of several keys in one statement.
 final class CurrentVersionQuery {
-  /// `OFFSET 0` forces one index lookup per row, whatever the statistics were when the plan was
-  /// cached. Locations are aggregated, so that the version's columns are sent only once.
+  /// A batch omits the part sizes of a version with more segments, so that it stays small.
+  private static final int MAX_BATCHED_SEGMENTS = 100;
+
+  /// Takes further columns and joins. `OFFSET 0` forces one index lookup per row, whatever the
+  /// statistics were when the plan was cached.
   ///
   /// The last column repeats the index conditions. Once a zeroed page has been filled again, the
   /// old index entries lead to other objects' rows, and PostgreSQL does not notice. It also checks
   /// that a key without a row is not lost.
-  private static final String SQL =
+  private static final String TEMPLATE =
       "SELECT u.n, b.bucket_id, b.versioning, "
           + ObjectRowMapper.COLUMNS_WITHOUT_PARTS
-          + ", "
-          + SegmentRowMapper.SEGMENT_COLUMNS
-          + ", l.*, CASE WHEN o.current_id IS NULL THEN NOT require_key(b.bucket_id, u.key)"
+          + ", %s, CASE WHEN o.current_id IS NULL THEN NOT require_key(b.bucket_id, u.key)"
           + " ELSE (v.version_id, v.bucket_id, v.key, b.name)"
           + " IS DISTINCT FROM (o.current_id, b.bucket_id, u.key, $1) END AS version_lost"
           + """
@@ -31,20 +32,45 @@ final class CurrentVersionQuery {
               WHERE bucket_id = b.bucket_id AND key = u.key OFFSET 0) o ON true
            LEFT JOIN LATERAL (
              SELECT * FROM version WHERE version_id = o.current_id OFFSET 0) v ON true
-           LEFT JOIN LATERAL (
-             SELECT * FROM segment WHERE write_id = coalesce(v.data_id, v.version_id)
-                AND owner_id = write_id
-                AND size_bytes = v.size_bytes AND NOT restriped OFFSET 0) s ON true
+           %s
+          """;
+
+  /// Locations are aggregated, so that the version's columns are sent only once.
+  private static final String WITH_SEGMENT =
+      TEMPLATE.formatted(
+          SegmentRowMapper.SEGMENT_COLUMNS + ", l.*",
           """
-          + SegmentRowMapper.JOIN_LOCATION_ARRAYS;
+          LEFT JOIN LATERAL (
+            SELECT * FROM segment WHERE write_id = coalesce(v.data_id, v.version_id)
+               AND owner_id = write_id
+               AND size_bytes = v.size_bytes AND NOT restriped OFFSET 0) s ON true
+          """
+              + SegmentRowMapper.JOIN_LOCATION_ARRAYS);
+
+  private static final String WITH_PART_SIZES =
+      TEMPLATE.formatted(
+          "CASE WHEN v.segments <= "
+              + MAX_BATCHED_SEGMENTS
+              + " THEN v.part_sizes END AS part_sizes",
+          "");
 
   private CurrentVersionQuery() {}
 
   /// Returns the rows for each key: none if the bucket does not exist, and otherwise one with the
   /// version's columns, which are null if the key does not exist. The row has the first segment if
   /// that is as large as the version and was not restriped.
-  static Future<List<List<Row>>> find(Database db, String bucket, List<String> keys) {
-    return db.query(SQL, bucket, keys.toArray(String[]::new))
+  static Future<List<List<Row>>> findWithSegment(Database db, String bucket, List<String> keys) {
+    return find(db, WITH_SEGMENT, bucket, keys);
+  }
+
+  /// Like [#findWithSegment], but the row has `part_sizes` instead, or null if they may be many.
+  static Future<List<List<Row>>> findWithPartSizes(Database db, String bucket, List<String> keys) {
+    return find(db, WITH_PART_SIZES, bucket, keys);
+  }
+
+  private static Future<List<List<Row>>> find(
+      Database db, String sql, String bucket, List<String> keys) {
+    return db.query(sql, bucket, keys.toArray(String[]::new))
         .compose(rows -> {
           for (var row : rows) {
             if (row.getBoolean("version_lost")) {

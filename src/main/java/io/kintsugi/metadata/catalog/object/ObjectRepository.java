@@ -107,6 +107,7 @@ public final class ObjectRepository {
   private final Database db;
   private final KeyedSerialExecutor hugeLoads = new KeyedSerialExecutor();
   private final RequestBatcher<String, List<Row>> currentVersions;
+  private final RequestBatcher<String, List<Row>> currentHeads;
 
   /// Concurrent reads of a large version share one query, so that they take one connection.
   private final RequestBatcher<Span, List<Segment>> wideSpans =
@@ -115,7 +116,11 @@ public final class ObjectRepository {
   public ObjectRepository(Database db) {
     this.db = db;
     currentVersions =
-        new RequestBatcher<>((bucket, keys) -> CurrentVersionQuery.find(db, bucket, keys));
+        new RequestBatcher<>(
+            (bucket, keys) -> CurrentVersionQuery.findWithSegment(db, bucket, keys));
+    currentHeads =
+        new RequestBatcher<>(
+            (bucket, keys) -> CurrentVersionQuery.findWithPartSizes(db, bucket, keys));
   }
 
   /// Returns a condition that runs a check for lost rows if the lookup has not found its key.
@@ -208,8 +213,23 @@ public final class ObjectRepository {
   }
 
   public Future<ObjectHead> head(HeadObject request) {
-    return findVersion(request.bucket(), request.key(), request.versionId())
-        .map(row -> toHead(request.bucket(), row, ObjectRowMapper.toObjectInfo(row)));
+    var bucket = request.bucket();
+    var key = request.key();
+    var found =
+        request.versionId() == null && SqlIds.isStorable(bucket) && SqlIds.isStorable(key)
+            ? findCurrentHead(bucket, key)
+            : findVersion(bucket, key, request.versionId());
+    return found.map(row -> toHead(bucket, row, ObjectRowMapper.toObjectInfo(row)));
+  }
+
+  private Future<Row> findCurrentHead(String bucket, String key) {
+    return currentHeads
+        .submit(bucket, key)
+        .map(rows -> requireVersion(rows, bucket, key, null))
+        .compose(row ->
+            row.getValue("part_sizes") == null
+                ? findVersion(bucket, key, null)
+                : Future.succeededFuture(row));
   }
 
   static ObjectHead toHead(String bucket, Row row, ObjectInfo info) {
