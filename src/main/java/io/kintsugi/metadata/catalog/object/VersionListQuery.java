@@ -54,8 +54,16 @@ public final class VersionListQuery {
       """
           .formatted(STEP.formatted("$2::text"), STEP.formatted(ObjectListQuery.NEXT_BOUND));
 
+  private static final String COLUMNS =
+      "seq, version_id, bucket_id, key, marker, null_version, size_bytes, etag, created, headers, attributes";
+
+  private static final String OLDER_VERSIONS =
+      "bucket_id = w.bucket_id AND key = w.key"
+          + " AND seq < CASE WHEN w.key = $8 THEN $9 ELSE 9223372036854775807 END";
+
   /// For the marker key `$8`, selects only versions older than sequence number `$9`. Keys and
-  /// versions are also enumerated from their second copies, so that a lost row shows.
+  /// versions are also enumerated from their second copies, so that a lost row takes its place in
+  /// the page as a `misdirected` one.
   private static final String PAGE =
       KEYS
           + """
@@ -72,21 +80,19 @@ public final class VersionListQuery {
                     (SELECT version_id FROM object WHERE (bucket_id, key) = (k.bucket_id, k.key))
                   ) END AS version_id FROM walk k ORDER BY n) w
             LEFT JOIN LATERAL (
-              SELECT c.* FROM (SELECT) one LEFT JOIN version c ON version_id = w.version_id
-              UNION ALL SELECT p.* FROM (
-                (SELECT seq FROM version WHERE bucket_id = w.bucket_id AND key = w.key AND noncurrent
-                    AND seq < CASE WHEN w.key = $8 THEN $9 ELSE 9223372036854775807 END
-                  ORDER BY seq DESC LIMIT $4)
-                UNION
-                (SELECT seq FROM expected_version WHERE bucket_id = w.bucket_id AND key = w.key
-                    AND seq < CASE WHEN w.key = $8 THEN $9 ELSE 9223372036854775807 END
-                  ORDER BY seq DESC LIMIT $4)) listed LEFT JOIN LATERAL (
-                SELECT * FROM version
-                 WHERE (bucket_id, key, seq) = (w.bucket_id, w.key, listed.seq) AND noncurrent LIMIT 1) p ON true
+              WITH older AS MATERIALIZED (
+                SELECT %1$s FROM version WHERE %2$s AND noncurrent ORDER BY seq DESC LIMIT $4)
+              SELECT %1$s FROM (SELECT) one LEFT JOIN version ON version_id = w.version_id
+              UNION ALL SELECT * FROM older
+              UNION ALL SELECT %3$s
+                FROM (SELECT seq FROM expected_version WHERE %2$s ORDER BY seq DESC LIMIT $4) expected
+               WHERE seq NOT IN (SELECT seq FROM older)
             ) v ON w.at = 0
            WHERE w.key <> $8 OR v.seq < $9 OR v.seq IS NULL
            ORDER BY w.n, v.seq DESC LIMIT $4
-          """;
+          """
+              .formatted(
+                  COLUMNS, OLDER_VERSIONS, "seq" + ", NULL".repeat(COLUMNS.split(",").length - 1));
 
   /// Finds the sequence number of a version, even a deleted one.
   private static final String SEQ =
