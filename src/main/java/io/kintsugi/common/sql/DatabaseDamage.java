@@ -21,14 +21,24 @@ public final class DatabaseDamage {
 
   private static final String UNDEFINED_TABLE = "42P01";
 
+  /// `undefined_function`, which also stands for a missing operator.
+  private static final String UNDEFINED_FUNCTION = "42883";
+
   private DatabaseDamage() {}
 
-  /// Explains a failure that was caused by a missing table, and returns null for any other. The
-  /// node does not create the tables again while it runs, because a dump may be being restored.
+  /// Explains a failure that was caused by a missing table or function, and returns null for any
+  /// other. The node does not create the tables again while it runs, because a dump may be being
+  /// restored.
   public static @Nullable KintsugiException explainMissingTable(Throwable failure) {
-    return failure instanceof PgException pg && UNDEFINED_TABLE.equals(pg.getSqlState())
+    return failure instanceof PgException pg && isMissingObject(pg)
         ? tablesLost().withCause(failure)
         : null;
+  }
+
+  private static boolean isMissingObject(PgException pg) {
+    return UNDEFINED_TABLE.equals(pg.getSqlState())
+        || (UNDEFINED_FUNCTION.equals(pg.getSqlState())
+            && "ParseFuncOrColumn".equals(pg.getRoutine()));
   }
 
   /// Returns the failure for a database whose tables were dropped or truncated.

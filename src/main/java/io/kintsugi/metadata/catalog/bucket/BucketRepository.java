@@ -68,6 +68,15 @@ public final class BucketRepository {
   private static final String FIND_TREE = "SELECT FROM tree WHERE name = $1";
   private static final String DELETE = "SELECT delete_bucket($1, seq, now()) FROM change_sequence";
 
+  /// The second column tells whether the bucket is empty, but has more uploads and parts than one
+  /// transaction should abort.
+  private static final String LOCK_FOR_DELETION =
+      """
+      SELECT bucket_id, EXISTS (SELECT FROM bucket_usage u WHERE u.bucket_id = b.bucket_id
+                                   AND objects + markers = 0 AND uploads + parts > 10000)
+        FROM bucket b WHERE name = $1 FOR UPDATE
+      """;
+
   /// A longer list is converted off the event loop, which all commits share.
   private static final int MAX_INLINE_ROWS = 500;
 
@@ -130,29 +139,31 @@ public final class BucketRepository {
     var documents =
         request.documents().entrySet().stream()
             .collect(Collectors.toMap(entry -> entry.getKey().storedName(), Map.Entry::getValue));
-    return db.inTransaction(tx ->
-        lockName(tx, request.name())
-            .compose(_ -> failIf(tx, FIND_TREE, request.name(), nameTaken(request.name())))
-            .compose(_ -> chooseLayout(tx, given))
-            .compose(layout -> insert(tx, request, layout, bucketClass))
-            .map(rows -> requireInserted(rows, request.name()))
-            .compose(row -> SiteWriteFence.pass(tx, request.name(), byReplication).map(row))
-            .compose(row -> FormerBucketRights.requireNone(env, tx, request).map(row))
-            .compose(row -> BucketDocumentRepository.adoptNames(tx, request.name()).map(row))
-            .compose(row ->
-                row.getValue("soft_delete_seconds") == null
-                    ? Future.succeededFuture(row)
-                    : DeletedBuckets.requireRoom(tx, request).map(row))
-            .compose(row ->
-                BucketDocumentRepository.awaitNameReleased(tx, request.name())
-                    .compose(_ ->
-                        DocumentQuota.requireRoom(
-                            tx, request.name(), "", String.join("", documents.values())))
-                    .compose(_ -> BucketDocumentRepository.insertAll(tx, request.name(), documents))
-                    .compose(_ -> logChange(tx, row, ChangeKind.BUCKET_CREATED, documents)))
-            .compose(row -> DeletedBuckets.dropEmptyPredecessor(tx, request.name()).map(row))
-            .compose(row -> UserQuotaRepository.requireWithinBucketLimit(tx, request).map(row))
-            .map(BucketRepository::toBucket));
+    return db.withGenericPlans()
+        .inTransaction(tx ->
+            lockName(tx, request.name())
+                .compose(_ -> failIf(tx, FIND_TREE, request.name(), nameTaken(request.name())))
+                .compose(_ -> chooseLayout(tx, given))
+                .compose(layout -> insert(tx, request, layout, bucketClass))
+                .map(rows -> requireInserted(rows, request.name()))
+                .compose(row -> SiteWriteFence.pass(tx, request.name(), byReplication).map(row))
+                .compose(row -> FormerBucketRights.requireNone(env, tx, request).map(row))
+                .compose(row -> BucketDocumentRepository.adoptNames(tx, request.name()).map(row))
+                .compose(row ->
+                    row.getValue("soft_delete_seconds") == null
+                        ? Future.succeededFuture(row)
+                        : DeletedBuckets.requireRoom(tx, request).map(row))
+                .compose(row ->
+                    BucketDocumentRepository.awaitNameReleased(tx, request.name())
+                        .compose(_ ->
+                            DocumentQuota.requireRoom(
+                                tx, request.name(), "", String.join("", documents.values())))
+                        .compose(
+                            _ -> BucketDocumentRepository.insertAll(tx, request.name(), documents))
+                        .compose(_ -> logChange(tx, row, ChangeKind.BUCKET_CREATED, documents)))
+                .compose(row -> DeletedBuckets.dropEmptyPredecessor(tx, request.name()).map(row))
+                .compose(row -> UserQuotaRepository.requireWithinBucketLimit(tx, request).map(row))
+                .map(BucketRepository::toBucket));
   }
 
   /// The default follows the current size of the pool. A configured origin counts even if it has
@@ -346,25 +357,37 @@ public final class BucketRepository {
   public Future<EmptyResponse> delete(DeleteBucket request, boolean byReplication) {
     var name = requireStorableName(request.name());
     return SequentialFutures.repeat(() ->
-            db.inTransaction(tx -> MultipartUploadRepository.abortExcess(tx, name, byReplication)))
-        .compose(
-            _ -> db.inTransaction(tx -> lockAndDelete(tx, name, request.deleter(), byReplication)));
+            db.withGenericPlans()
+                .inTransaction(tx -> lockAndDelete(tx, name, request.deleter(), byReplication)))
+        .map(new EmptyResponse());
   }
 
-  private static Future<EmptyResponse> lockAndDelete(
+  /// Returns true if it has only aborted some of too many uploads, and must run again.
+  private static Future<Boolean> lockAndDelete(
       SqlConnection tx, String name, @Nullable String deleter, boolean byReplication) {
     lockName(tx, name);
     AdvisoryLocks.lockExclusive(tx, name);
     var passed = SiteWriteFence.pass(tx, name, byReplication);
-    return Database.run(tx, "SELECT bucket_id FROM bucket WHERE name = $1 FOR UPDATE", name)
+    return Database.run(tx, LOCK_FOR_DELETION, name)
         .compose(rows -> passed.map(requireRow(rows, name)))
-        .compose(row -> FormerBucketRights.record(tx, name, deleter).map(row))
-        .compose(row -> deleteIfEmpty(tx, row.getInteger(0), name));
+        .compose(row -> {
+          int bucketId = row.getInteger(0);
+          var aborted =
+              row.getBoolean(1)
+                  ? MultipartUploadRepository.abortPage(tx, bucketId)
+                  : Future.succeededFuture(false);
+          return aborted.compose(again ->
+              again
+                  ? Future.succeededFuture(true)
+                  : FormerBucketRights.record(tx, name, deleter)
+                      .compose(_ -> deleteIfEmpty(tx, bucketId, name))
+                      .map(false));
+        });
   }
 
   /// Open multipart uploads do not prevent deletion; they are aborted. The usage counters still
   /// know of objects that a damaged page hides.
-  private static Future<EmptyResponse> deleteIfEmpty(SqlConnection tx, int bucketId, String name) {
+  private static Future<?> deleteIfEmpty(SqlConnection tx, int bucketId, String name) {
     var content =
         "SELECT FROM object WHERE bucket_id = $1"
             + " UNION ALL SELECT FROM bucket_usage WHERE bucket_id = $1 AND objects > 0 LIMIT 1";
@@ -375,12 +398,12 @@ public final class BucketRepository {
         .compose(_ -> MultipartUploadRepository.abortAll(tx, sequencer, bucketId, name))
         .compose(_ -> {
           sequencer.addChange(ChangeKind.BUCKET_DELETED, new BucketDeleted(name));
-          return sequencer.append(tx);
-        })
-        .compose(_ -> Database.run(tx, DELETE, name))
-        .compose(_ -> BucketDocumentRepository.deleteAll(tx, name))
-        .compose(_ -> RetentionPolicyRepository.delete(tx, name))
-        .map(_ -> new EmptyResponse());
+          return Future.all(
+              sequencer.append(tx),
+              Database.run(tx, DELETE, name),
+              BucketDocumentRepository.deleteAll(tx, name),
+              RetentionPolicyRepository.delete(tx, name));
+        });
   }
 
   static Bucket toBucket(Row row) {

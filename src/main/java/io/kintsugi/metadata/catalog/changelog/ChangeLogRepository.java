@@ -60,15 +60,14 @@ public final class ChangeLogRepository {
           + SynchronousReplication.IS_CONFIGURED
           + " FROM change_sequence";
 
-  /// Includes the change at the cursor, without its body, so that its replacement is noticed. New
-  /// changes wait for the standby, or a failover could leave the database behind the journal. The
-  /// bodies end after `$3` bytes, because a tenant's document can make each one large.
+  /// New changes wait for the standby, or a failover could leave the database behind the journal.
   private static final String READ =
-      "SELECT seq, kind, at, CASE WHEN seq > $1 AND coalesce(sum(octet_length(body::text))"
-          + " FILTER (WHERE seq > $1) OVER (ORDER BY seq ROWS BETWEEN UNBOUNDED PRECEDING AND"
-          + " 1 PRECEDING), 0) <= $3 THEN body::text END, CASE WHEN seq > $1 THEN "
+      "SELECT *, CASE WHEN seq > $1 THEN "
           + SynchronousReplication.AWAIT_STANDBY
-          + " END FROM change WHERE seq >= $1 ORDER BY seq LIMIT $2";
+          + " END FROM read_change_log($1, $2, $3)";
+
+  /// @param pending whether writes of journaled tables were queued when the page was read
+  private record LogState(ChangePage page, boolean pending) {}
 
   private final Database db;
   private final RuntimeEnvironment env;
@@ -106,19 +105,18 @@ public final class ChangeLogRepository {
   }
 
   /// Appends the queued writes of journaled tables first. That must not extend a database that was
-  /// rolled back, which an additional read before it reveals.
+  /// rolled back, which the read before it reveals.
   public Future<ChangePage> read(ReadChanges request) {
     if (request.max() < 1 || request.max() > MAX_PAGE_SIZE || request.maxBytes() < 1) {
       throw KintsugiException.invalid("max must be 1 to " + MAX_PAGE_SIZE);
     }
-    var pending =
-        fence.state().isUnfenced() ? JournaledTables.hasPending(db) : Future.succeededFuture(false);
-    return pending
-        .compose(hasPending ->
-            hasPending
-                ? readPage(request).compose(_ -> appendPendingRows())
-                : Future.succeededFuture())
-        .compose(_ -> readPage(request));
+    boolean unfenced = fence.state().isUnfenced();
+    return readPage(request)
+        .compose(state ->
+            unfenced && state.pending()
+                ? appendPendingRows().compose(_ -> readPage(request))
+                : Future.succeededFuture(state))
+        .map(LogState::page);
   }
 
   private Future<Void> appendPendingRows() {
@@ -127,19 +125,22 @@ public final class ChangeLogRepository {
     return JournaledTables.appendPending(db).onSuccess(_ -> announceEvents());
   }
 
-  private Future<ChangePage> readPage(ReadChanges request) {
+  private Future<LogState> readPage(ReadChanges request) {
     // The cursor proves that this sequence number was once committed.
     var watermark = rollbackDetector.watermark();
     rollbackDetector.recordCommit(request.afterSeq(), watermark);
     return db.query(READ, request.afterSeq(), request.max() + 2L, (long) request.maxBytes())
         .compose(rows -> {
-          for (var row : rows) {
+          var changes = rows.stream().filter(row -> row.getLong(0) != null).toList();
+          for (var row : changes) {
             rollbackDetector.checkChange(
                 row.getLong(0), row.getOffsetDateTime(2).toInstant(), watermark);
           }
           rollbackDetector.requireNoRollback();
-          var page = toPage(request, rows);
-          return page.changes().isEmpty() ? verifyEndOfLog() : Future.succeededFuture(page);
+          var page = toPage(request, changes);
+          boolean pending = rows.iterator().next().getBoolean("pending");
+          return (page.changes().isEmpty() ? verifyEndOfLog() : Future.succeededFuture(page))
+              .map(verified -> new LogState(verified, pending));
         });
   }
 
@@ -167,7 +168,7 @@ public final class ChangeLogRepository {
     return rows.iterator().next();
   }
 
-  private static ChangePage toPage(ReadChanges request, RowSet<Row> rows) {
+  private static ChangePage toPage(ReadChanges request, List<Row> rows) {
     var changes = new ArrayList<Change>();
     long bytes = 0;
     for (var row : rows) {

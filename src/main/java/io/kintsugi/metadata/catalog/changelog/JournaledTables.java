@@ -59,10 +59,6 @@ public final class JournaledTables {
   /// Without a shard origin there is no journal, and the writes stay queued until there is one.
   static final String HAS_ORIGIN = "EXISTS (SELECT FROM origin WHERE state <> 'removed')";
 
-  private static final String HAS_PENDING =
-      "SELECT EXISTS (SELECT FROM pending_row_change) AND NOT EXISTS (SELECT FROM rebuild) AND "
-          + HAS_ORIGIN;
-
   private static final String TAKE_PENDING =
       """
       WITH taken AS (
@@ -93,10 +89,6 @@ public final class JournaledTables {
   private static final int BATCH_SIZE = 1_000;
 
   private JournaledTables() {}
-
-  static Future<Boolean> hasPending(Database db) {
-    return db.query(HAS_PENDING).map(rows -> rows.iterator().next().getBoolean(0));
-  }
 
   /// Appends every write that was committed before the call to the change log.
   static Future<Void> appendPending(Database db) {

@@ -200,6 +200,7 @@ public final class CounterUpdater {
         .compose(entries -> {
           var ids = new ArrayList<UUID>();
           entries.forEach(entry -> ids.addAll(List.of(entry.getArrayOfUUIDs(0))));
+          Database.useGenericPlans(tx);
           return RecountStatement.run(tx, ids, /* firstPass= */ false)
               .map(putBack -> putBack || ids.size() >= IDS_PER_BATCH);
         });

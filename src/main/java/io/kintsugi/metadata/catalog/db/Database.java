@@ -34,6 +34,13 @@ public final class Database {
       "BEGIN; SET LOCAL enable_seqscan = off; SET LOCAL enable_hashjoin = off;"
           + " SET LOCAL enable_mergejoin = off";
 
+  private static final String GENERIC_PLANS =
+      "SET LOCAL plan_cache_mode = force_generic_plan; SELECT discard_outgrown_plans()";
+
+  /// A generic plan assumes that an array has ten elements. For many more, planning costs little
+  /// per element, and a nested loop over two arrays would cost much.
+  private static final int MAX_GENERIC_PLAN_ITEMS = 32;
+
   private final Pool pool;
   private final RuntimeEnvironment env;
   private final CatalogRollbackDetector rollbackDetector;
@@ -67,8 +74,17 @@ public final class Database {
   }
 
   /// Returns a view that caches plans, for frequent transactions that access rows only by key.
+  ///
+  /// Plans are made again when a table has outgrown them. But they do not know the parameters, so a
+  /// statement must have no plan that suits only an average bucket or object, such as one that
+  /// filters all keys of a bucket.
   public Database withGenericPlans() {
-    return withSetting("plan_cache_mode = force_generic_plan");
+    return new Database(pool, env, rollbackDetector, beginSql + "; " + GENERIC_PLANS);
+  }
+
+  /// Returns [#withGenericPlans] if a transaction has few keys or parts, and this view otherwise.
+  public Database withPlansFor(int items) {
+    return items <= MAX_GENERIC_PLAN_ITEMS ? withGenericPlans() : this;
   }
 
   /// Returns a view whose transactions read from a single snapshot.
@@ -113,15 +129,23 @@ public final class Database {
         .recover(cause -> logAndFail(cause, retryState));
   }
 
-  /// Disables cached plans for the rest of the transaction, as they may date from nearly empty
-  /// tables.
+  /// Disables cached plans for the rest of the transaction.
   public static void useCustomPlans(SqlConnection tx) {
     tx.query("SET LOCAL plan_cache_mode = force_custom_plan").execute();
   }
 
   /// Enables cached plans for the rest of the transaction, which must access rows only by key.
   public static void useGenericPlans(SqlConnection tx) {
-    tx.query("SET LOCAL plan_cache_mode = force_generic_plan").execute();
+    tx.query(GENERIC_PLANS).execute();
+  }
+
+  /// Chooses the plans for the rest of the transaction as [#withPlansFor] does.
+  public static void usePlansFor(SqlConnection tx, int items) {
+    if (items <= MAX_GENERIC_PLAN_ITEMS) {
+      useGenericPlans(tx);
+    } else {
+      useCustomPlans(tx);
+    }
   }
 
   /// Lets the transaction commit as with [#withAsyncCommit].
@@ -197,13 +221,15 @@ public final class Database {
     return Future.future(elapsed -> env.after(jittered, elapsed::complete));
   }
 
-  /// BEGIN is pipelined with the first statements to save a round trip.
+  /// BEGIN is pipelined with the first statements to save a round trip. If it fails, they only
+  /// report that the transaction is aborted.
   private <T> Future<T> runTransaction(
       Function<SqlConnection, Future<T>> work, RetryState retryState) {
     return pool.getConnection()
         .compose(connection -> {
           var begun = connection.query(beginSql).execute();
           return startWork(work, connection)
+              .recover(cause -> Future.failedFuture(begun.failed() ? begun.cause() : cause))
               .compose(result -> begun.map(result))
               .compose(result -> commit(connection, result, retryState))
               .recover(cause ->

@@ -142,7 +142,9 @@ public final class CatalogObjectHandlers {
     dispatcher.handle(CatalogContract.LIST_OBJECTS, CHECK_FENCE, listing::list);
     var versions = new VersionListQuery(databases.general());
     dispatcher.handle(CatalogContract.LIST_VERSIONS, CHECK_FENCE, versions::list);
-    var updater = new VersionAttributeUpdater(databases.general(), dispatcher.env(), retentionCap);
+    var updater =
+        new VersionAttributeUpdater(
+            databases.general().withGenericPlans(), dispatcher.env(), retentionCap);
     dispatcher.handle(
         CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES,
         JOURNAL_SYNC,
@@ -164,8 +166,7 @@ public final class CatalogObjectHandlers {
 
   private static void registerUploads(
       CatalogDispatcher dispatcher, CatalogDatabases databases, RetentionCap retentionCap) {
-    var uploads =
-        new MultipartUploadRepository(databases.general(), dispatcher.env(), retentionCap);
+    var uploads = new MultipartUploadRepository(databases, dispatcher.env(), retentionCap);
     var lostRows = dispatcher.lostRows();
     dispatcher.handle(
         CatalogMultipartContract.FIND_UPLOAD,

@@ -278,7 +278,7 @@ public final class CommitTransaction {
       return Future.succeededFuture(toOutcomes(decisions, positions, 0));
     }
     if (!replaced.isEmpty() || !missed.isEmpty()) {
-      Database.useCustomPlans(tx);
+      Database.usePlansFor(tx, requests.stream().mapToInt(r -> r.segments().size()).sum());
     }
     var heads = ObjectRowMapper.replaceHeads(tx, replaced);
     var oldVersionUpdates =

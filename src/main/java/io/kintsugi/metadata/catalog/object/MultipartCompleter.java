@@ -112,7 +112,9 @@ public final class MultipartCompleter {
   public Future<CommitResult> complete(CompleteUpload request) {
     var uploadId = MultipartUploadRepository.parseId(request.uploadId());
     return computeEtag(request.parts())
-        .compose(etag -> db.inTransaction(tx -> completeLocked(tx, request, uploadId, etag)))
+        .compose(etag ->
+            db.withPlansFor(request.parts().size())
+                .inTransaction(tx -> completeLocked(tx, request, uploadId, etag)))
         .onSuccess(_ -> CrashPoint.UPLOAD_COMMITTED.hit());
   }
 
@@ -266,23 +268,24 @@ public final class MultipartCompleter {
     var sequencer = plan.sequencer();
     logCompletion(sequencer, locked, transition, newVersion);
     plan.addHead(newVersion, null, transition);
-    return Database.run(tx, REASSIGN_SEGMENTS, partPositions.values(versionId))
-        .compose(_ -> MultipartUploadRepository.removeParts(tx, sequencer, locked.uploadId()))
-        .compose(ids -> {
-          var deleted = new ArrayList<>(ids);
-          deleted.removeAll(parts.stream().map(StoredPart::partId).collect(Collectors.toSet()));
-          return DeadSegmentMarker.releaseParts(tx, deleted);
+    var reassigned = Database.run(tx, REASSIGN_SEGMENTS, partPositions.values(versionId));
+    var removed = MultipartUploadRepository.removeParts(tx, sequencer, locked.uploadId());
+    var marked =
+        Database.run(
+            tx,
+            MARK_COMPLETED,
+            locked.uploadId(),
+            versionId,
+            MultipartPartValidator.formatPartList(locked.request().parts()),
+            checksumsToKeep(
+                newVersion.info(),
+                parts.stream().map(part -> BodyChecksum.encode(part.checksum()))));
+    return Future.all(reassigned, removed, marked)
+        .compose(_ -> {
+          var unused = new ArrayList<>(removed.result());
+          unused.removeAll(parts.stream().map(StoredPart::partId).collect(Collectors.toSet()));
+          return DeadSegmentMarker.releaseParts(tx, unused);
         })
-        .compose(_ ->
-            Database.run(
-                tx,
-                MARK_COMPLETED,
-                locked.uploadId(),
-                versionId,
-                MultipartPartValidator.formatPartList(locked.request().parts()),
-                checksumsToKeep(
-                    newVersion.info(),
-                    parts.stream().map(part -> BodyChecksum.encode(part.checksum())))))
         .compose(_ -> ObjectDeleter.write(tx, locked.bucket(), plan, CrashPoint.UPLOAD_COMMITTING))
         .map(baseSeq ->
             new CommitResult(

@@ -34,6 +34,7 @@ import io.kintsugi.core.changelog.ObjectChanges.UploadAborted;
 import io.kintsugi.core.changelog.ObjectChanges.UploadCreated;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
+import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
@@ -103,16 +104,23 @@ public final class MultipartUploadRepository {
   private static final String EXTRA_ENTRIES =
       MetadataEntries.ofUploadRow("u") + " AS extra_entries";
 
-  /// Measures the metadata once per upload, not once per part.
+  /// Deletes the parts `$2` to `$3`. Measures the metadata once per upload, not once per part.
+  /// Joins by `ctid`, which forces one index lookup per upload.
   private static final String DELETE_PARTS =
       """
       WITH owner AS MATERIALIZED (
         SELECT upload_id, bucket_id, %s FROM upload u WHERE upload_id = ANY($1::uuid[]))
-      DELETE FROM part p USING owner
-       WHERE p.upload_id = owner.upload_id AND ($2::int IS NULL OR number = $2)
+      DELETE FROM part p USING (
+        SELECT * FROM owner, LATERAL (
+          SELECT ctid AS place FROM part
+           WHERE upload_id = owner.upload_id AND number BETWEEN $2 AND $3 OFFSET 0) found OFFSET 0) f
+       WHERE p.ctid = f.place
       RETURNING part_id, size_bytes, bucket_id, extra_entries
       """
           .formatted(EXTRA_ENTRIES);
+
+  /// Means open, but does not tempt a lookup by id to scan the index of open uploads.
+  private static final String NOT_ENDED = "state NOT IN ('completed', 'aborted')";
 
   private static final SecureRandom UNGUESSABLE = new SecureRandom();
   private static final int MAX_PAGE_SIZE = 1000;
@@ -130,12 +138,15 @@ public final class MultipartUploadRepository {
   }
 
   private final Database db;
+  private final Database lookups;
   private final RetentionCap retentionCap;
   private final RuntimeEnvironment env;
 
-  public MultipartUploadRepository(Database db, RuntimeEnvironment env, RetentionCap retentionCap) {
+  public MultipartUploadRepository(
+      CatalogDatabases databases, RuntimeEnvironment env, RetentionCap retentionCap) {
     this.retentionCap = retentionCap;
-    this.db = db;
+    db = databases.general();
+    lookups = databases.lookups();
     this.env = env;
   }
 
@@ -154,40 +165,43 @@ public final class MultipartUploadRepository {
     boolean replicated = SiteWriteFence.isReplicated(info.attributes());
     var random = replicated ? UNGUESSABLE : env.random();
     var id = new UUID(env.clock().millis() << 16 | random.nextInt(0x10000), random.nextLong());
-    return db.inTransaction(tx -> {
-      var sequencer = new ChangeSequencer();
-      return ObjectRowMapper.lockWritableBucket(tx, request.bucket(), replicated)
-          .compose(bucket -> {
-            ObjectLockDecision.requireSupported(bucket, info.attributes());
-            retentionCap.requireNewVersion(bucket, info.attributes());
-            return Database.run(
-                    tx,
-                    "INSERT INTO upload (upload_id, bucket_id, key, content_type, headers,"
-                        + " metadata, attributes) VALUES ($1, $2, $3, $4, $5::text::jsonb,"
-                        + " $6::text::jsonb, $7::text::jsonb) ON CONFLICT DO NOTHING",
-                    id,
-                    bucket.id(),
-                    request.key(),
-                    info.contentType(),
-                    ChangeSequencer.toSortedJson(info.headers()),
-                    ChangeSequencer.toSortedJson(info.metadata()),
-                    ChangeSequencer.toSortedJson(info.attributes()))
-                .onSuccess(rows -> {
-                  if (rows.rowCount() > 0) {
-                    sequencer.addUsage(
-                        bucket.id(),
-                        BucketUsage.UPLOAD.withExtraEntries(
-                            MetadataEntries.of(request.key(), info)));
-                  }
-                });
-          })
-          .compose(_ -> Database.run(tx, FIND, id, request.bucket(), request.key()))
-          .map(rows -> toUpload(rows.iterator().next()))
-          .compose(upload -> {
-            sequencer.addChange(ChangeKind.UPLOAD_CREATED, toChange(upload));
-            return sequencer.append(tx).map(upload);
-          });
-    });
+    return db.withGenericPlans()
+        .inTransaction(tx -> {
+          var sequencer = new ChangeSequencer();
+          return ObjectRowMapper.lockWritableBucket(tx, request.bucket(), replicated)
+              .compose(bucket -> {
+                ObjectLockDecision.requireSupported(bucket, info.attributes());
+                retentionCap.requireNewVersion(bucket, info.attributes());
+                var inserted =
+                    Database.run(
+                            tx,
+                            "INSERT INTO upload (upload_id, bucket_id, key, content_type, headers,"
+                                + " metadata, attributes) VALUES ($1, $2, $3, $4, $5::text::jsonb,"
+                                + " $6::text::jsonb, $7::text::jsonb) ON CONFLICT DO NOTHING",
+                            id,
+                            bucket.id(),
+                            request.key(),
+                            info.contentType(),
+                            ChangeSequencer.toSortedJson(info.headers()),
+                            ChangeSequencer.toSortedJson(info.metadata()),
+                            ChangeSequencer.toSortedJson(info.attributes()))
+                        .onSuccess(rows -> {
+                          if (rows.rowCount() > 0) {
+                            sequencer.addUsage(
+                                bucket.id(),
+                                BucketUsage.UPLOAD.withExtraEntries(
+                                    MetadataEntries.of(request.key(), info)));
+                          }
+                        });
+                var found = Database.run(tx, FIND, id, request.bucket(), request.key());
+                return inserted.compose(_ -> found);
+              })
+              .map(rows -> toUpload(rows.iterator().next()))
+              .compose(upload -> {
+                sequencer.addChange(ChangeKind.UPLOAD_CREATED, toChange(upload));
+                return sequencer.append(tx).map(upload);
+              });
+        });
   }
 
   private static UploadCreated toChange(Upload upload) {
@@ -201,7 +215,8 @@ public final class MultipartUploadRepository {
 
   public Future<Upload> find(FindUpload request) {
     var id = parseId(request.uploadId());
-    return db.query(FIND, id, request.bucket(), request.key())
+    return lookups
+        .query(FIND, id, request.bucket(), request.key())
         .map(rows -> toUpload(requireOpen(rows, request.uploadId())));
   }
 
@@ -292,49 +307,47 @@ public final class MultipartUploadRepository {
     requirePart(request);
     var uploadId = parseId(request.uploadId());
     var partId = SqlIds.uuid(request.segments().getFirst().writeId());
-    return db.<Part>inTransaction(
-            tx -> {
-              var sessions = WriteSessionRepository.lock(tx, request.sessionId());
-              var fence = Database.run(tx, "SELECT site_write_fence($1)", request.bucket());
-              var uploads =
-                  Database.run(
-                      tx, FIND + " FOR SHARE OF u", uploadId, request.bucket(), request.key());
-              var existing =
-                  Database.run(tx, "SELECT s.created FROM segment s WHERE s.write_id = $1", partId);
-              var markedForDeletion =
-                  PackDeletionFence.findMarked(
-                      tx,
-                      request.segments().stream().flatMap(segment -> segment.locations().stream()));
-              var refused = WriteSessionRepository.findRefused(tx, request.segments().stream());
-              return Future.all(sessions, fence, uploads, existing, markedForDeletion, refused)
-                  .compose(_ -> {
-                    for (var row : existing.result()) {
-                      return Future.succeededFuture(
-                          new Part(
-                              request.number(),
-                              request.sizeBytes(),
-                              request.etag(),
-                              row.getOffsetDateTime(0).toInstant(),
-                              BodyChecksum.checksumOf(request.checksum())));
-                    }
-                    var upload = requireOpen(uploads.result(), request.uploadId());
-                    CommitDecision.requireSize(
-                        request.segments(),
-                        EncryptionMetadata.storedBytes(
-                            toUpload(upload).info().headers(), request.sizeBytes()));
-                    requireSession(request, sessions.result());
-                    if (!refused.result().isEmpty()) {
-                      throw WriteSessionRepository.writeRefused();
-                    }
-                    if (!markedForDeletion.result().isEmpty()) {
-                      throw PackDeletionFence.packMarkedForDeletion();
-                    }
-                    var attributes = toUpload(upload).info().attributes();
-                    SiteWriteFence.valueOf(fence.result().iterator().next().getString(0))
-                        .require(request.bucket(), SiteWriteFence.isReplicated(attributes));
-                    return writePart(tx, request, uploadId, partId, upload);
-                  });
-            })
+    return db.withPlansFor(request.segments().size())
+        .<Part>inTransaction(tx -> {
+          var sessions = WriteSessionRepository.lock(tx, request.sessionId());
+          var fence = Database.run(tx, "SELECT site_write_fence($1)", request.bucket());
+          var uploads =
+              Database.run(tx, FIND + " FOR SHARE OF u", uploadId, request.bucket(), request.key());
+          var existing =
+              Database.run(tx, "SELECT s.created FROM segment s WHERE s.write_id = $1", partId);
+          var markedForDeletion =
+              PackDeletionFence.findMarked(
+                  tx, request.segments().stream().flatMap(segment -> segment.locations().stream()));
+          var refused = WriteSessionRepository.findRefused(tx, request.segments().stream());
+          return Future.all(sessions, fence, uploads, existing, markedForDeletion, refused)
+              .compose(_ -> {
+                for (var row : existing.result()) {
+                  return Future.succeededFuture(
+                      new Part(
+                          request.number(),
+                          request.sizeBytes(),
+                          request.etag(),
+                          row.getOffsetDateTime(0).toInstant(),
+                          BodyChecksum.checksumOf(request.checksum())));
+                }
+                var upload = requireOpen(uploads.result(), request.uploadId());
+                CommitDecision.requireSize(
+                    request.segments(),
+                    EncryptionMetadata.storedBytes(
+                        toUpload(upload).info().headers(), request.sizeBytes()));
+                requireSession(request, sessions.result());
+                if (!refused.result().isEmpty()) {
+                  throw WriteSessionRepository.writeRefused();
+                }
+                if (!markedForDeletion.result().isEmpty()) {
+                  throw PackDeletionFence.packMarkedForDeletion();
+                }
+                var attributes = toUpload(upload).info().attributes();
+                SiteWriteFence.valueOf(fence.result().iterator().next().getString(0))
+                    .require(request.bucket(), SiteWriteFence.isReplicated(attributes));
+                return writePart(tx, request, uploadId, partId, upload);
+              });
+        })
         .onSuccess(_ -> CrashPoint.PART_COMMITTED.hit());
   }
 
@@ -366,25 +379,22 @@ public final class MultipartUploadRepository {
     var missed = new MissedShardEnqueuer();
     missed.add(bucketId, request.segments());
     var sequencer = new ChangeSequencer();
-    return deletePreviousPart(tx, sequencer, uploadId, request.number())
-        .compose(replacedIds -> DeadSegmentMarker.releaseParts(tx, replacedIds))
-        .compose(_ -> insertPart(tx, request, uploadId, partId))
-        .compose(part ->
-            Future.all(segments.insert(tx), missed.insert(tx))
-                .compose(_ -> {
-                  sequencer.addChange(
-                      ChangeKind.PART_COMMITTED, StoredObjectMapper.toStored(request));
-                  sequencer.addUsage(
-                      bucketId,
-                      BucketUsage.ofPart(request.sizeBytes())
-                          .withExtraEntries(extraEntriesOf(upload)));
-                  sequencer.markDataWritten();
-                  return sequencer.append(tx);
-                })
-                .map(_ -> {
-                  CrashPoint.PART_COMMITTING.hit();
-                  return part;
-                }));
+    var replaced = deletePreviousPart(tx, sequencer, uploadId, request.number());
+    var inserted = insertPart(tx, request, uploadId, partId);
+    return Future.all(replaced, inserted, segments.insert(tx), missed.insert(tx))
+        .compose(_ -> DeadSegmentMarker.releaseParts(tx, replaced.result()))
+        .compose(_ -> {
+          sequencer.addChange(ChangeKind.PART_COMMITTED, StoredObjectMapper.toStored(request));
+          sequencer.addUsage(
+              bucketId,
+              BucketUsage.ofPart(request.sizeBytes()).withExtraEntries(extraEntriesOf(upload)));
+          sequencer.markDataWritten();
+          return sequencer.append(tx);
+        })
+        .map(_ -> {
+          CrashPoint.PART_COMMITTING.hit();
+          return inserted.result();
+        });
   }
 
   /// Returns only the part this transaction deleted, so concurrent writers of the same number never
@@ -419,54 +429,56 @@ public final class MultipartUploadRepository {
 
   public Future<EmptyResponse> abort(AbortUpload request) {
     var uploadId = parseId(request.uploadId());
-    return db.inTransaction(tx ->
-        Database.run(tx, FIND + " FOR UPDATE OF u", uploadId, request.bucket(), request.key())
-            .compose(rows -> {
-              for (var row : rows) {
-                if (UploadState.of(row) == UploadState.ABORTED) {
-                  return Future.succeededFuture(new EmptyResponse());
-                }
-              }
-              requireOpen(rows, request.uploadId());
-              return abortIfOpen(tx, List.of(uploadId)).map(new EmptyResponse());
-            }));
+    return db.withGenericPlans()
+        .inTransaction(tx ->
+            Database.run(tx, FIND + " FOR UPDATE OF u", uploadId, request.bucket(), request.key())
+                .compose(rows -> {
+                  for (var row : rows) {
+                    if (UploadState.of(row) == UploadState.ABORTED) {
+                      return Future.succeededFuture(new EmptyResponse());
+                    }
+                  }
+                  requireOpen(rows, request.uploadId());
+                  return abortIfOpen(tx, List.of(uploadId)).map(new EmptyResponse());
+                }));
   }
 
   /// Aborts those of the uploads that are still open, and returns their ids.
   public static Future<List<UUID>> abortIfOpen(SqlConnection tx, List<UUID> ids) {
-    return abortWhere(tx, "upload_id = ANY($1::uuid[])", (Object) ids.toArray(UUID[]::new));
+    return abortWhere(
+        tx, NOT_ENDED + " AND upload_id = ANY($1::uuid[])", (Object) ids.toArray(UUID[]::new));
   }
 
-  /// Aborts uploads with about 10,000 parts if a bucket has no objects, but more uploads and parts
-  /// than [#abortAll] should take at once. Returns whether it has.
-  public static Future<Boolean> abortExcess(SqlConnection tx, String bucket, boolean replica) {
+  /// Aborts uploads of a bucket with about 10,000 parts in all. Returns whether there were any.
+  public static Future<Boolean> abortPage(SqlConnection tx, int bucketId) {
     var first =
         """
         upload_id = ANY(ARRAY(SELECT upload_id FROM (
           SELECT upload_id, sum(parts) OVER (ORDER BY upload_id) - parts AS before FROM (
             SELECT upload_id, (SELECT coalesce(max(number), 0) FROM part
                                 WHERE upload_id = o.upload_id) AS parts
-              FROM upload o WHERE state = 'open' AND bucket_id = (
-                SELECT bucket_id FROM bucket JOIN bucket_usage USING (bucket_id)
-                 WHERE name = $1 AND objects + markers = 0 AND uploads + parts > 10000)
+              FROM upload o WHERE state = 'open' AND bucket_id = $1
              LIMIT 1000) page) summed WHERE before < 10000))
         """;
-    return ObjectRowMapper.lockWritableBucket(tx, bucket, replica)
-        .compose(_ -> abortWhere(tx, first, bucket))
-        .map(aborted -> !aborted.isEmpty());
+    Database.useCustomPlans(tx);
+    return abortWhere(tx, NOT_ENDED + " AND " + first, bucketId).map(aborted -> !aborted.isEmpty());
   }
 
   /// Aborts the uploads to a tree, which are staged under its name in internal buckets.
   public static Future<?> abortStaged(SqlConnection tx, String tree) {
     return abortWhere(
-        tx, "starts_with(name, $1) AND starts_with(key, $2)", STAGING_BUCKET, tree + "/");
+        tx,
+        "state = 'open' AND starts_with(name, $1) AND starts_with(key, $2)",
+        STAGING_BUCKET,
+        tree + "/");
   }
 
+  /// @param where must select only open uploads
   private static Future<List<UUID>> abortWhere(SqlConnection tx, String where, Object... values) {
     var sequencer = new ChangeSequencer();
     var sql =
         "UPDATE upload u SET state = 'aborted' FROM bucket b WHERE b.bucket_id = u.bucket_id"
-            + " AND state = 'open' AND %s RETURNING upload_id, key, b.bucket_id, name, %s"
+            + " AND %s RETURNING upload_id, key, b.bucket_id, name, %s"
                 .formatted(where, EXTRA_ENTRIES);
     return Database.run(tx, sql, values)
         .compose(rows ->
@@ -490,6 +502,9 @@ public final class MultipartUploadRepository {
 
   private static Future<Void> discardAborted(
       SqlConnection tx, ChangeSequencer sequencer, RowSet<Row> rows) {
+    if (rows.size() == 0) {
+      return Future.succeededFuture();
+    }
     var ids = new ArrayList<UUID>();
     for (var row : rows) {
       var id = row.getUUID("upload_id");
@@ -514,7 +529,12 @@ public final class MultipartUploadRepository {
   /// their ids.
   private static Future<List<UUID>> deleteParts(
       SqlConnection tx, ChangeSequencer sequencer, List<UUID> uploads, @Nullable Integer number) {
-    return Database.run(tx, DELETE_PARTS, uploads.toArray(UUID[]::new), number)
+    return Database.run(
+            tx,
+            DELETE_PARTS,
+            uploads.toArray(UUID[]::new),
+            number == null ? 0 : number,
+            number == null ? Integer.MAX_VALUE : number)
         .map(rows -> {
           rows.forEach(row ->
               sequencer.subtractUsage(

@@ -20,6 +20,7 @@ import io.kintsugi.metadata.catalog.db.LostRowCheck;
 import io.kintsugi.metadata.catalog.db.RequestBatcher;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.TransactionConflictException;
+import io.kintsugi.metadata.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
 import io.kintsugi.metadata.catalog.quota.MetadataRateLimiter;
@@ -29,6 +30,7 @@ import io.vertx.sqlclient.SqlConnection;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
@@ -47,9 +49,11 @@ public final class ObjectDeleter {
   /// the key again, and a delete that was held up by another key's lock would remove that write.
   private static final Duration DEADLINE = Duration.ofSeconds(20);
 
+  /// `OFFSET 0` keeps the lookup by id, which might otherwise scan the bucket's versions.
   private static final String FIND_NONCURRENT =
-      "SELECT version_id, key, etag, marker, null_version, size_bytes, created FROM version"
-          + " WHERE version_id = ANY($1::uuid[]) AND bucket_id = $2 AND noncurrent";
+      "SELECT version_id, key, etag, marker, null_version, size_bytes, created"
+          + " FROM (SELECT * FROM version WHERE version_id = ANY($1::uuid[]) OFFSET 0) v"
+          + " WHERE bucket_id = $2 AND noncurrent";
 
   private static final String FIND_IMPORTED =
       "SELECT v.version_id, v.key, v.etag, v.marker, v.null_version, v.size_bytes, v.created,"
@@ -82,10 +86,12 @@ public final class ObjectDeleter {
           .formatted(BucketUsageCounters.HAS_QUOTA);
 
   /// Makes the newest remaining version of each key current, or deletes the key if none remains.
+  /// Joins by `ctid`, which forces one index lookup per key. The heads must be locked.
   public static final String PROMOTE =
       """
       WITH next AS (
-        SELECT u.key, n.* FROM unnest($2::text[]) AS u(key) LEFT JOIN LATERAL (
+        SELECT (SELECT ctid FROM object WHERE bucket_id = $1 AND key = u.key) AS head, n.*
+          FROM unnest($2::text[]) AS u(key) LEFT JOIN LATERAL (
           SELECT v.version_id, v.size_bytes, v.etag, v.created, v.marker, v.null_version
             FROM version v
            WHERE v.bucket_id = $1 AND v.key = u.key AND v.noncurrent
@@ -96,13 +102,9 @@ public final class ObjectDeleter {
       ), moved AS (
         UPDATE object o SET version_id = n.version_id, size_bytes = n.size_bytes, etag = n.etag,
                created = n.created, marker = n.marker, null_version = n.null_version
-          FROM next n
-         WHERE o.bucket_id = $1 AND o.key = ANY($2::text[]) AND o.key = n.key
-           AND n.version_id IS NOT NULL
+          FROM next n WHERE o.ctid = n.head AND n.version_id IS NOT NULL
       )
-      DELETE FROM object o USING next n
-       WHERE o.bucket_id = $1 AND o.key = ANY($2::text[]) AND o.key = n.key
-         AND n.version_id IS NULL
+      DELETE FROM object o USING next n WHERE o.ctid = n.head AND n.version_id IS NULL
       """;
 
   /// On whose behalf a deleter works.
@@ -180,7 +182,8 @@ public final class ObjectDeleter {
 
   private Future<DeleteResult> runTransaction(DeleteObjects request, long receivedNanos) {
     // A retry after an in-doubt commit could delete an object written since.
-    return db.inTransactionAtMostOnce(tx ->
+    return db.withPlansFor(request.keys().size())
+        .inTransactionAtMostOnce(tx ->
             ObjectRowMapper.lockWritableBucket(tx, request.bucket(), requester == Requester.PRIMARY)
                 .compose(bucket ->
                     plan(tx, bucket, request, /* expiry= */ false)
@@ -223,8 +226,12 @@ public final class ObjectDeleter {
   private Future<DeletePlan> plan(
       SqlConnection tx, LockedBucket bucket, DeleteObjects request, boolean expiry) {
     var heads = ObjectRowMapper.lockHeads(tx, keys(request));
-    var noncurrentNulls = ObjectRowMapper.findNoncurrentNulls(tx, keys(request));
-    var noncurrent = Database.run(tx, FIND_NONCURRENT, requestedVersionIds(request), bucket.id());
+    var noncurrentNulls = findNoncurrentNulls(tx, bucket, request);
+    var ids = requestedVersionIds(request);
+    Future<? extends Iterable<Row>> noncurrent =
+        ids.length == 0
+            ? Future.succeededFuture(List.<Row>of())
+            : Database.run(tx, FIND_NONCURRENT, ids, bucket.id());
     var imported = findImported(tx, bucket, request);
     var quotas = new QuotaAdmission();
     Future<?> usage =
@@ -270,6 +277,15 @@ public final class ObjectDeleter {
                 return plan;
               });
         });
+  }
+
+  /// A delete affects a noncurrent null version only by naming it, or by adding a null marker.
+  private static Future<Map<BucketKey, VersionRef>> findNoncurrentNulls(
+      SqlConnection tx, LockedBucket bucket, DeleteObjects request) {
+    return bucket.versioning() != VersioningMode.SUSPENDED
+            && request.keys().stream().allMatch(key -> key.versionId() == null)
+        ? Future.succeededFuture(Map.of())
+        : ObjectRowMapper.findNoncurrentNulls(tx, keys(request));
   }
 
   private static Future<List<Row>> findImported(

@@ -11,8 +11,10 @@ import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlClient;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// Lists the keys of a bucket page by page. With a delimiter it uses a skip scan, which seeks past
@@ -23,7 +25,9 @@ import org.jspecify.annotations.Nullable;
 public final class ObjectListQuery {
   private static final int MAX_PAGE_SIZE = 1000;
 
-  private static final String NO_UPPER_BOUND = "";
+  /// Longer than any key. A cached plan can only use an upper bound that is always there.
+  private static final String ABOVE_ALL_KEYS =
+      Character.toString(Character.MAX_CODE_POINT).repeat(257);
 
   static final String LIST_FLAT =
       """
@@ -39,14 +43,14 @@ public final class ObjectListQuery {
                  AND v.attributes ->> 'owner' IS NOT NULL) AS owner
         FROM object
        WHERE bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1) AND NOT marker
-         AND key >= $2 AND (key < $3 OR $3 = '')
+         AND key >= $2 AND key < $3
        ORDER BY key LIMIT $4)
       SELECT * FROM page
       UNION ALL
       SELECT key, NULL, NULL, NULL, NULL, false, true, NULL, NULL FROM (
         SELECT key FROM expected_key
          WHERE bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1) AND NOT marker
-           AND key >= $2 AND (key < $3 OR $3 = '')
+           AND key >= $2 AND key < $3
          ORDER BY key LIMIT $4) expected
        WHERE key NOT IN (SELECT key FROM page)
        ORDER BY key LIMIT $4
@@ -66,11 +70,11 @@ public final class ObjectListQuery {
              version_id, size_bytes, etag, created, strpos(substr(first.key, length($5) + 1), $6) AS at
         FROM (SELECT bound, (
                 SELECT key FROM expected_key WHERE bucket_id = b.bucket_id AND NOT marker
-                   AND key >= bound AND (key < $3 OR $3 = '') ORDER BY key LIMIT 1) AS key
+                   AND key >= bound AND key < $3 ORDER BY key LIMIT 1) AS key
                 FROM (SELECT %s AS bound) step OFFSET 0) e
         LEFT JOIN LATERAL (
           SELECT bucket_id, key, version_id, size_bytes, etag, created FROM object
-           WHERE bucket_id = b.bucket_id AND NOT marker AND key >= bound AND (key < $3 OR $3 = '')
+           WHERE bucket_id = b.bucket_id AND NOT marker AND key >= bound AND key < $3
            ORDER BY key LIMIT 1) o ON true,
         LATERAL (SELECT least(e.key, o.key) AS key) first
        WHERE first.key IS NOT NULL
@@ -98,6 +102,9 @@ public final class ObjectListQuery {
       """
           .formatted(STEP.formatted("$2::text"), STEP.formatted(NEXT_BOUND));
 
+  private static final String FIND_BUCKET =
+      "SELECT FROM bucket WHERE name = $1 AND require_bucket($1)";
+
   private final Database db;
 
   public ObjectListQuery(Database db) {
@@ -109,41 +116,47 @@ public final class ObjectListQuery {
     SqlIds.requireText("prefix", request.prefix());
     SqlIds.requireText("delimiter", request.delimiter());
     SqlIds.requireText("after", request.after());
-    return db.query("SELECT FROM bucket WHERE name = $1 AND require_bucket($1)", request.bucket())
-        .compose(rows -> {
-          if (rows.size() == 0) {
-            throw CatalogErrors.bucketNotFound(request.bucket());
-          }
-          return request.max() == 0
-              ? Future.succeededFuture(new ObjectPage(List.of(), List.of(), null))
-              : queryPage(request);
-        });
+    var start = request.max() == 0 ? null : lowerBound(request);
+    if (start == null) {
+      return db.query(FIND_BUCKET, request.bucket())
+          .map(rows -> requireBucket(rows, request))
+          .map(new ObjectPage(List.of(), List.of(), null));
+    }
+    return db.withGenericPlans()
+        .inTransaction(tx -> {
+          Database.preferIndexOrder(tx);
+          var bucket = Database.run(tx, FIND_BUCKET, request.bucket());
+          var page = queryPage(tx, request, start);
+          return bucket.map(rows -> requireBucket(rows, request)).compose(_ -> page);
+        })
+        .compose(rows -> requireInOrder(db, rows, request.prefix(), start))
+        .map(rows -> toPage(rows, request.max()));
   }
 
-  private Future<ObjectPage> queryPage(ListObjects request) {
+  private static RowSet<Row> requireBucket(RowSet<Row> rows, ListObjects request) {
+    if (rows.size() == 0) {
+      throw CatalogErrors.bucketNotFound(request.bucket());
+    }
+    return rows;
+  }
+
+  private static Future<RowSet<Row>> queryPage(SqlClient tx, ListObjects request, String start) {
     var prefix = request.prefix();
     var delimiter = request.delimiter();
-    var end = Utf8Order.prefixUpperBound(prefix);
-    var start = lowerBound(request);
-    if (start == null) {
-      return Future.succeededFuture(new ObjectPage(List.of(), List.of(), null));
-    }
+    var end = Objects.requireNonNullElse(Utf8Order.prefixUpperBound(prefix), ABOVE_ALL_KEYS);
     int limit = request.max() + 1;
-    var bound = end == null ? NO_UPPER_BOUND : end;
-    var rows =
-        delimiter == null || delimiter.isEmpty()
-            ? db.query(LIST_FLAT, request.bucket(), start, bound, limit)
-            : db.query(
-                LIST_DELIMITED,
-                request.bucket(),
-                start,
-                bound,
-                limit,
-                prefix,
-                delimiter,
-                delimiterSuccessor(delimiter));
-    return rows.compose(result -> requireInOrder(db, result, prefix, start))
-        .map(result -> toPage(result, request.max()));
+    return delimiter == null || delimiter.isEmpty()
+        ? Database.run(tx, LIST_FLAT, request.bucket(), start, end, limit)
+        : Database.run(
+            tx,
+            LIST_DELIMITED,
+            request.bucket(),
+            start,
+            end,
+            limit,
+            prefix,
+            delimiter,
+            delimiterSuccessor(delimiter));
   }
 
   /// Reports damage if a row is marked as `misdirected`, or if its key is out of range or order.

@@ -99,13 +99,17 @@ public final class ObjectRowMapper {
           + " $5::text[], $6::timestamptz[], $7::bool[], $8::bool[]) ON CONFLICT (bucket_id, key)"
           + " DO NOTHING RETURNING version_id";
 
+  /// Joins by `ctid`, which forces one index lookup per key. The heads must be locked.
   private static final String REPLACE_HEADS =
-      "UPDATE object o SET version_id = u.v, size_bytes = u.s, etag = u.e, created = u.c,"
-          + " marker = u.m, null_version = u.n"
-          + " FROM unnest($1::int[], $2::text[], $3::uuid[], $4::bigint[], $5::text[],"
-          + " $6::timestamptz[], $7::bool[], $8::bool[]) AS u(b, k, v, s, e, c, m, n)"
-          + " WHERE o.bucket_id = ANY($1::int[]) AND o.key = ANY($2::text[])"
-          + " AND o.bucket_id = u.b AND o.key = u.k";
+      """
+      UPDATE object o SET version_id = u.v, size_bytes = u.s, etag = u.e, created = u.c,
+             marker = u.m, null_version = u.n
+        FROM (SELECT *, (SELECT ctid FROM object WHERE bucket_id = b AND key = k) AS head
+                FROM unnest($1::int[], $2::text[], $3::uuid[], $4::bigint[], $5::text[],
+                            $6::timestamptz[], $7::bool[], $8::bool[]) AS u(b, k, v, s, e, c, m, n)
+              OFFSET 0) u
+       WHERE o.ctid = u.head
+      """;
 
   private static final String LOCK_BUCKETS =
       "SELECT name, bucket_id, versioning, coalesce((SELECT content FROM bucket_document d"

@@ -230,7 +230,7 @@ class VersionListQueryIT {
             + " FROM bucket, generate_series(1, 5000) i WHERE name = 'deleted'");
     var plans = new QueryPlanProbe(catalog);
     var types = "text, text, text, bigint";
-    var page = "'deleted', '', '', 1001";
+    var page = "'deleted', '', '~', 1001";
 
     assertThat(plans.rowsTouched(ObjectListQuery.LIST_FLAT, types, page)).isLessThan(100);
     assertThat(
