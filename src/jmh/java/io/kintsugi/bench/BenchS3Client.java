@@ -17,6 +17,7 @@ import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.HexFormat;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.IntFunction;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
@@ -177,6 +178,14 @@ final class BenchS3Client {
     return base;
   }
 
+  String accessKey() {
+    return accessKey;
+  }
+
+  String secretKey() {
+    return secretKey;
+  }
+
   /// Opens a connection for use by one thread.
   S3Connection connect() throws IOException {
     return new S3Connection(this, base);
@@ -202,12 +211,25 @@ final class BenchS3Client {
   /// Returns the signature headers for a request.
   Map<String, String> headers(String method, String path, String query)
       throws GeneralSecurityException {
+    return headers(method, path, query, Map.of("x-amz-content-sha256", "UNSIGNED-PAYLOAD"));
+  }
+
+  /// Signs the given headers, and returns them with those of the signature.
+  ///
+  /// @param given has names in lower case, and includes `x-amz-content-sha256`
+  Map<String, String> headers(String method, String path, String query, Map<String, String> given)
+      throws GeneralSecurityException {
     var timestamp = TIMESTAMP_FORMAT.format(Instant.now());
     var day = timestamp.substring(0, 8);
-    var signedHeaders = "host;x-amz-content-sha256;x-amz-date";
+    var headers = new TreeMap<>(given);
+    headers.put("host", base.getAuthority());
+    headers.put("x-amz-date", timestamp);
+    var signedHeaders = String.join(";", headers.keySet());
+    var lines = new StringBuilder();
+    headers.forEach((name, value) -> lines.append(name + ":" + value + "\n"));
     var canonical =
-        "%s\n%s\n%s\nhost:%s\nx-amz-content-sha256:UNSIGNED-PAYLOAD\nx-amz-date:%s\n\n%s\nUNSIGNED-PAYLOAD"
-            .formatted(method, path, query, base.getAuthority(), timestamp, signedHeaders);
+        String.join(
+            "\n", method, path, query, lines, signedHeaders, given.get("x-amz-content-sha256"));
     var scope = day + "/" + REGION + "/s3/aws4_request";
     var digest = MessageDigest.getInstance("SHA-256").digest(canonical.getBytes(UTF_8));
     var text =
@@ -218,14 +240,12 @@ final class BenchS3Client {
       key = mac(key, step);
     }
     var signature = HexFormat.of().formatHex(mac(key, text));
-    return Map.of(
-        "x-amz-content-sha256",
-        "UNSIGNED-PAYLOAD",
-        "x-amz-date",
-        timestamp,
+    headers.remove("host");
+    headers.put(
         "authorization",
         "AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%s"
             .formatted(accessKey, scope, signedHeaders, signature));
+    return headers;
   }
 
   private static byte[] mac(byte[] key, String text) throws GeneralSecurityException {

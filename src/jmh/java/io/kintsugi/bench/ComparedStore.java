@@ -44,6 +44,9 @@ interface ComparedStore extends AutoCloseable {
   /// Returns the directory with the bucket's shards on a disk of the first node, counted from 1.
   Path shardDirectory(int disk, String bucket);
 
+  /// Frees the space of deleted objects now, so that this does not disturb a later measurement.
+  default void reclaimSpace() throws Exception {}
+
   /// Finds the missing shards and returns when they are rebuilt.
   void heal(String bucket) throws Exception;
 }

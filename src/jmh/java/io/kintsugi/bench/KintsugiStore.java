@@ -12,6 +12,7 @@ import java.security.SecureRandom;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -24,39 +25,50 @@ final class KintsugiStore implements ComparedStore {
   /// The JIT compiler competes with the load for the CPUs.
   private static final int WARM_UP_TURNS = 8;
 
+  private static final Duration RECLAIM_LIMIT = Duration.ofSeconds(10);
+
   private final String name;
+  private final String launcher;
   private final Path root;
   private final List<BenchNode> nodes = new ArrayList<>();
-  private final Connection connection;
-  private final ProcessHandle postmaster;
+  private final PgConnectionConfig address;
+  private @Nullable Connection connection;
+  private @Nullable ProcessHandle postmaster;
   private @Nullable EmbeddedPgServer sharedDatabase;
   private boolean softDelete;
 
   /// @param launcher the `bin/kintsugi` of a build
   KintsugiStore(String name, String launcher, Path root, int nodeCount) throws Exception {
+    this(name, launcher, root, nodeCount, Map.of());
+  }
+
+  /// Starts a single node with these environment variables.
+  KintsugiStore(String name, String launcher, Path root, Map<String, String> settings)
+      throws Exception {
+    this(name, launcher, root, 1, settings);
+  }
+
+  private KintsugiStore(
+      String name, String launcher, Path root, int nodeCount, Map<String, String> settings)
+      throws Exception {
     this.name = name;
+    this.launcher = launcher;
     this.root = root;
     try {
-      var address = nodeCount == 1 ? startNode(launcher) : startCluster(launcher, nodeCount);
-      connection =
-          DriverManager.getConnection(address.jdbcUrl(), address.user(), address.password());
-      postmaster =
-          ProcessHandle.of(Long.parseLong(query("SELECT pg_backend_pid()")))
-              .flatMap(ProcessHandle::parent)
-              .orElseThrow();
+      address = nodeCount == 1 ? startNode(settings) : startCluster(nodeCount);
     } catch (Exception e) {
       stop();
       throw e;
     }
   }
 
-  private PgConnectionConfig startNode(String launcher) throws IOException {
+  private PgConnectionConfig startNode(Map<String, String> settings) throws IOException {
     var data = Files.createDirectories(root.resolve("n1"));
-    nodes.add(BenchNode.start(launcher, Map.of(), data));
+    nodes.add(BenchNode.start(launcher, settings, data));
     return PgConnectionConfig.parse(Files.readString(data.resolve("postgres.uri")).strip());
   }
 
-  private PgConnectionConfig startCluster(String launcher, int count) throws Exception {
+  private PgConnectionConfig startCluster(int count) throws Exception {
     LoggingConfigurator.setLevel("root", "error");
     var database = EmbeddedPgServer.start(Files.createDirectories(root.resolve("database")));
     sharedDatabase = database;
@@ -85,6 +97,14 @@ final class KintsugiStore implements ComparedStore {
     }
     nodes.getFirst().request("POST", "/api/v1/cluster/found", "{}");
     return database.address();
+  }
+
+  BenchNode node() {
+    return nodes.getFirst();
+  }
+
+  Path launcher() {
+    return Path.of(launcher);
   }
 
   KintsugiStore withSoftDelete(boolean enabled) {
@@ -125,6 +145,14 @@ final class KintsugiStore implements ComparedStore {
 
   @Override
   public List<ProcessHandle> database() {
+    if (postmaster == null) {
+      try {
+        long backend = Long.parseLong(query("SELECT pg_backend_pid()"));
+        postmaster = ProcessHandle.of(backend).flatMap(ProcessHandle::parent).orElseThrow();
+      } catch (SQLException e) {
+        throw new IllegalStateException("Cannot find the database of " + name, e);
+      }
+    }
     return List.of(postmaster);
   }
 
@@ -151,11 +179,34 @@ final class KintsugiStore implements ComparedStore {
     }
   }
 
+  @Override
+  public void reclaimSpace() throws Exception {
+    BenchTasks.poll(
+        RECLAIM_LIMIT,
+        () -> {
+          var status = node().request("GET", "/api/v1/gc", "");
+          if (status.path("running").asBoolean()) {
+            return false;
+          }
+          if (status.path("dead_segments").asLong() == 0
+              && status.findValues("pending_files").stream().allMatch(n -> n.asLong() == 0)) {
+            return true;
+          }
+          node().request("POST", "/api/v1/gc/run", "{}");
+          return false;
+        });
+  }
+
   private String show(String setting) throws SQLException {
     return query("SHOW " + setting);
   }
 
+  /// Connects on first use, so that connecting is no part of the time that a start takes.
   private String query(String sql) throws SQLException {
+    if (connection == null) {
+      connection =
+          DriverManager.getConnection(address.jdbcUrl(), address.user(), address.password());
+    }
     try (var statement = connection.createStatement();
         var rows = statement.executeQuery(sql)) {
       rows.next();
@@ -165,7 +216,9 @@ final class KintsugiStore implements ComparedStore {
 
   @Override
   public void close() throws Exception {
-    connection.close();
+    if (connection != null) {
+      connection.close();
+    }
     stop();
   }
 

@@ -7,6 +7,7 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.StandardSocketOptions;
+import java.net.URI;
 import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
 import java.nio.channels.Selector;
@@ -115,13 +116,19 @@ final class LoadGenerator {
   }
 
   private static Connection connect(BenchS3Client endpoint, Selector selector) throws IOException {
-    var base = endpoint.base();
-    var channel = SocketChannel.open(new InetSocketAddress(base.getHost(), base.getPort()));
-    channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
-    Transport transport =
-        base.getScheme().equals("https") ? new TlsTransport(channel) : new PlainTransport(channel);
+    var channel = SocketChannel.open();
+    var transport = connect(channel, endpoint.base());
     return new Connection(
         channel.configureBlocking(false).register(selector, 0), transport, endpoint);
+  }
+
+  /// Connects a blocking channel, with TLS if the address asks for it.
+  static Transport connect(SocketChannel channel, URI base) throws IOException {
+    channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
+    channel.connect(new InetSocketAddress(base.getHost(), base.getPort()));
+    return base.getScheme().equals("https")
+        ? new TlsTransport(channel)
+        : new PlainTransport(channel);
   }
 
   static boolean hasRemaining(ByteBuffer[] buffers) {

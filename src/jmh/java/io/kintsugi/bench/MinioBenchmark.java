@@ -11,6 +11,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -123,7 +124,8 @@ public final class MinioBenchmark implements Callable<Integer> {
               stores.get(0),
               stores.get(1),
               turnDuration(),
-              (row, store, turns) -> measure(row, store, turns).perSecond())
+              (row, store, turns) -> measure(row, store, turns).perSecond(),
+              Objects.requireNonNull(root))
           .run(this::isSelected);
     }
     if (patterns.contains(SPACE_ROW)) {

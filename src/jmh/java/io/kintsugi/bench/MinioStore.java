@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -34,6 +35,12 @@ final class MinioStore implements ComparedStore {
   private final List<BenchS3Client> endpoints = new ArrayList<>();
 
   MinioStore(String program, Path root, int nodeCount) throws Exception {
+    this(program, root, nodeCount, Map.of());
+  }
+
+  /// MinIO uses TLS if `root/certs` has `public.crt` and `private.key`.
+  MinioStore(String program, Path root, int nodeCount, Map<String, String> settings)
+      throws Exception {
     this.program = program;
     this.root = Files.createDirectories(root);
     var ports = BenchCommands.findFreePorts(nodeCount);
@@ -50,7 +57,9 @@ final class MinioStore implements ComparedStore {
       }
     }
     // The setting allows directories on the root file system.
-    start(address, ports, disks, Map.of("MINIO_CI_CD", "on"));
+    var environment = new HashMap<>(Map.of("MINIO_CI_CD", "on"));
+    environment.putAll(settings);
+    start(address, ports, disks, environment);
   }
 
   /// Starts one node on directories that each have a file system of their own.
@@ -63,10 +72,11 @@ final class MinioStore implements ComparedStore {
   private void start(
       String address, List<Integer> ports, List<String> disks, Map<String, String> settings)
       throws Exception {
+    var scheme = Files.exists(root.resolve("certs/public.crt")) ? "https://" : "http://";
     try {
       for (int port : ports) {
         startNode(address + ":" + port, disks, settings);
-        var base = URI.create((ports.size() == 1 ? "http://" : "https://") + address + ":" + port);
+        var base = URI.create(scheme + address + ":" + port);
         endpoints.add(new BenchS3Client(base, ACCESS_KEY, SECRET_KEY));
       }
       for (var endpoint : endpoints) {
@@ -132,7 +142,7 @@ final class MinioStore implements ComparedStore {
           throw new IllegalStateException(
               "MinIO did not start: " + Files.readString(root.resolve("minio.log")), e);
         }
-        TimeUnit.MILLISECONDS.sleep(200);
+        TimeUnit.MILLISECONDS.sleep(20);
       }
     }
   }
@@ -201,6 +211,12 @@ final class MinioStore implements ComparedStore {
         default -> Thread.sleep(pollInterval);
       }
     }
+  }
+
+  @Override
+  public void reclaimSpace() throws Exception {
+    BenchCommands.succeeds(
+        "sh", "-c", "rm -rf \"$0\"/disk-*/.minio.sys/tmp/.trash/*", disks().toString());
   }
 
   @Override

@@ -30,6 +30,13 @@ final class ProcessUsage {
     return ticks * TICK_MICROS;
   }
 
+  /// Returns the user and system time of the commands that this process has run to their end.
+  static long commandMicros() {
+    var stat = read(ProcessHandle.current(), "stat");
+    var fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
+    return (Long.parseLong(fields[13]) + Long.parseLong(fields[14])) * TICK_MICROS;
+  }
+
   /// Returns the user and system time of a JVM's live JIT compiler threads.
   static long compilerMicros(ProcessHandle jvm) throws IOException {
     try (var tasks = Files.list(Path.of("/proc", Long.toString(jvm.pid()), "task"))) {
@@ -79,6 +86,7 @@ final class ProcessUsage {
   private static List<ProcessHandle> withDescendants(List<ProcessHandle> roots) {
     return roots.stream()
         .flatMap(root -> Stream.concat(Stream.of(root), root.descendants()))
+        .distinct()
         .toList();
   }
 
