@@ -1,5 +1,6 @@
 package io.kintsugi.core.erasure;
 
+import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
@@ -16,6 +17,8 @@ public final class ReedSolomonCodec {
   /// The cache is cleared at this size. A node sees few erasure patterns, and recomputing a decoder
   /// costs less than coding one cell.
   private static final int MAX_CACHED_DECODERS = 512;
+
+  private static final int TILE_BYTES = 4096;
 
   private static final ConcurrentHashMap<Integer, ReedSolomonCodec> CODECS =
       new ConcurrentHashMap<>();
@@ -76,6 +79,30 @@ public final class ReedSolomonCodec {
     byte[][] outputs = pick(shards, missing, offset, cellBytes);
     decoderFor(pattern, sources, missing)
         .apply(KernelSelector.current(), inputs, outputs, offset, offset + cellBytes);
+  }
+
+  /// Like the other `rebuild`, for cells that may be off the heap. A cell is the first `cellBytes`
+  /// of a buffer, and `inputs` and `outputs` are in the order of `sources` and `missing`.
+  ///
+  /// The kernels work on arrays, so the cells pass through tiles that stay in the processor's
+  /// cache.
+  public void rebuild(
+      int[] sources, ByteBuffer[] inputs, int[] missing, ByteBuffer[] outputs, int cellBytes) {
+    var decoder = decoderFor(erasurePattern(sources, missing), sources, missing);
+    var kernel = KernelSelector.current();
+    int tileBytes = Math.min(cellBytes, TILE_BYTES);
+    var inputTiles = new byte[k][tileBytes];
+    var outputTiles = new byte[missing.length][tileBytes];
+    for (int offset = 0; offset < cellBytes; offset += tileBytes) {
+      int lengthBytes = Math.min(tileBytes, cellBytes - offset);
+      for (int i = 0; i < k; i++) {
+        inputs[i].get(offset, inputTiles[i], 0, lengthBytes);
+      }
+      decoder.apply(kernel, inputTiles, outputTiles, 0, lengthBytes);
+      for (int i = 0; i < missing.length; i++) {
+        outputs[i].put(offset, outputTiles[i], 0, lengthBytes);
+      }
+    }
   }
 
   private MatrixMultiplier decoderFor(ErasurePattern pattern, int[] sources, int[] missing) {

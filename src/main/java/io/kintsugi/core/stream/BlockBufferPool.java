@@ -36,6 +36,12 @@ public final class BlockBufferPool {
     return idle == null ? new byte[lengthBytes] : idle;
   }
 
+  /// Returns an array of at least this length, from the pool if that wastes little memory.
+  public static byte[] acquireAtLeast(int lengthBytes) {
+    return acquire(
+        lengthBytes > BLOCK_BYTES / 2 ? Math.max(BLOCK_BYTES, lengthBytes) : lengthBytes);
+  }
+
   /// Returns an array to the pool. Call it once, after the last access.
   public static void release(byte[] array) {
     if (isPooled(array.length)) {

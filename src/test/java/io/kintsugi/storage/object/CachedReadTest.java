@@ -25,11 +25,14 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests reads of stripes from the page cache. Messages are passed by reference, as in a node, and
 /// a released block is overwritten, so that an early release shows as wrong bytes.
@@ -78,6 +81,23 @@ class CachedReadTest extends ObjectTestBase {
 
     assertThat(streamReads()).isZero();
     awaitCounted("hit", requests.get());
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 1, 2})
+  void lostShardIsRebuiltWithoutStreams(int lost) {
+    var entry = Objects.requireNonNull(fixture.catalog.objects.entry(ObjectFixture.BUCKET, "k"));
+    var locations = new ArrayList<>(entry.segments().getFirst().locations());
+    locations.removeIf(location -> location.index() == lost);
+    fixture.catalog.objects.replace("k", ShardLocationEdits.withLocations(entry, locations));
+
+    assertDownload(0, body.length());
+    assertDownload(STRIPE - 10, 4 * STRIPE + 300_000);
+    assertDownload(100_000, 300_000);
+    assertDownload(300_000, 300_001);
+    assertDownload(body.length() - 20_000, body.length());
+
+    assertThat(streamReads()).isZero();
   }
 
   @Test

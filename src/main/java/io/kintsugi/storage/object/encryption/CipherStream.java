@@ -46,13 +46,6 @@ public abstract sealed class CipherStream permits EncryptingStream, DecryptingSt
   /// Transforms the next batch. `input` is reused once the returned future has succeeded.
   abstract Future<Buffer> transform(ChunkRange batch, byte[] input);
 
-  /// Returns an array of at least this length, from the pool if that wastes little memory.
-  static byte[] allocate(int lengthBytes) {
-    int blockBytes = BlockBufferPool.BLOCK_BYTES;
-    return BlockBufferPool.acquire(
-        lengthBytes > blockBytes / 2 ? Math.max(blockBytes, lengthBytes) : lengthBytes);
-  }
-
   /// Copies the bytes. The caller must wait for the returned future before writing more.
   public final Future<Void> write(Buffer bytes) {
     for (int position = 0; position < bytes.length() && !tail.failed(); ) {
@@ -62,7 +55,7 @@ public abstract sealed class CipherStream permits EncryptingStream, DecryptingSt
       var batch = nextBatch();
       int batchBytes = inputBytes(batch);
       if (filledBytes == 0) {
-        input = allocate(batchBytes);
+        input = BlockBufferPool.acquireAtLeast(batchBytes);
       }
       int length = Math.min(bytes.length() - position, batchBytes - filledBytes);
       bytes.getBytes(position, position + length, input, filledBytes);

@@ -53,7 +53,7 @@ final class DecryptingStream extends CipherStream {
   private byte[] decrypt(ChunkRange batch, byte[] input) {
     var part = batch.part();
     var ciphertext = ByteBuffer.wrap(input);
-    var plaintext = ByteBuffer.wrap(allocate((int) batch.sizeBytes()));
+    var plaintext = ByteBuffer.wrap(BlockBufferPool.acquireAtLeast((int) batch.sizeBytes()));
     long inputOffset = batch.storedOffset() - separateHeaderBytes(batch);
     try {
       if (decrypter == null || batch.first() == 0) {

@@ -77,7 +77,7 @@ public final class EncryptingStream extends CipherStream {
 
   private Buffer encrypt(ChunkRange batch, byte[] input) throws GeneralSecurityException {
     var part = batch.part();
-    var ciphertext = ByteBuffer.wrap(allocate((int) batch.storedBytes()));
+    var ciphertext = ByteBuffer.wrap(BlockBufferPool.acquireAtLeast((int) batch.storedBytes()));
     if (encrypter == null) {
       encrypter = key.newEncrypter(part.number());
       ciphertext.put(encrypter.getHeader());

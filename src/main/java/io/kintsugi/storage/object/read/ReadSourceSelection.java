@@ -62,8 +62,9 @@ sealed interface ReadSourceSelection {
           .thenComparingLong(list -> count(list, Candidate::isPoor));
 
   /// A full stripe is read from the best origins by health and priority, preferring this node's
-  /// among equals, because decoding costs less than the network, and then data shards. A partial
-  /// stripe is read directly from its data shards unless one of them is poor.
+  /// among equals, because decoding costs less than the network, then data shards, and then the
+  /// first parity shard, which repairs one loss by XOR alone. A partial stripe is read directly
+  /// from its data shards unless one of them is poor.
   ///
   /// @param first the first data shard that contains requested bytes
   /// @param last the last data shard that contains requested bytes
@@ -135,7 +136,7 @@ sealed interface ReadSourceSelection {
         Comparator.comparing(Candidate::preference)
             .thenComparing(Candidate::rank, OriginRank::compareIgnoringLatency)
             .thenComparing(Candidate::onOtherNode)
-            .thenComparing(candidate -> candidate.index() >= k)
+            .thenComparing(candidate -> Integer.compare(candidate.index(), k))
             .thenComparing(BEST_FIRST));
     return sorted.stream().limit(k).sorted(Comparator.comparingInt(Candidate::index)).toList();
   }

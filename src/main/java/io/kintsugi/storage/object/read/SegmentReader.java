@@ -21,10 +21,12 @@ import io.kintsugi.core.format.StoragePaths;
 import io.kintsugi.core.format.StripeLayout;
 import io.kintsugi.core.format.WriteId;
 import io.kintsugi.core.stream.BufferLease;
+import io.kintsugi.storage.object.support.OrderedComputeQueue;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Supplier;
@@ -91,7 +93,7 @@ final class SegmentReader {
   /// After a miss that prefetching does not resolve, only `fromStreams` is used, because streams
   /// run on to the range's end.
   ///
-  /// @param sources the shards that hold those bytes, or none if they must be decoded
+  /// @param sources the shards that hold those bytes or from which they are rebuilt
   Future<List<Buffer>> readCached(
       int stripe,
       Supplier<List<ShardReplica>> sources,
@@ -119,7 +121,7 @@ final class SegmentReader {
     boolean prefetching = prefetcher.isStarted();
     return prefetcher
         .awaitStripe(this, stripe)
-        .compose(cold -> requestCached(directSources(stripe, sources), decoder(stripe), cold))
+        .compose(cold -> requestCached(cachedSources(stripe, sources), decoder(stripe), cold))
         .compose(_ ->
             cachedStripes.isEmpty() && !prefetching && prefetcher.start()
                 ? fillCached(stripe, sources)
@@ -139,7 +141,7 @@ final class SegmentReader {
 
   /// Between the first and the last stripe, each needs the same shards. They must also be those
   /// that the prefetcher selects.
-  private List<ShardReplica> directSources(int stripe, Supplier<List<ShardReplica>> select) {
+  private List<ShardReplica> cachedSources(int stripe, Supplier<List<ShardReplica>> select) {
     if (stripe <= range.firstStripe() + 1
         || stripe == range.lastStripe()
         || (prefetcher.isStarted() && !lastSources.stream().allMatch(ShardReplica::isPrefetched))) {
@@ -167,10 +169,11 @@ final class SegmentReader {
             ? 1
             : Math.clamp(range.lastStripe() - stripe, 1, CACHED_STRIPES_PER_REQUEST);
     var cells = new ArrayList<CellRange>();
+    var indexes = new int[sources.size()];
+    Arrays.setAll(indexes, i -> sources.get(i).location().index());
     for (var source : sources) {
-      int index = source.location().index();
-      cells.add(
-          new CellRange(source.location(), decoder.fromInCell(index), decoder.toInCell(index)));
+      var span = decoder.spanOf(source.location().index(), indexes);
+      cells.add(new CellRange(source.location(), span.from(), span.to()));
     }
     var request =
         new ReadCachedStripe(
@@ -188,19 +191,42 @@ final class SegmentReader {
         .request(OriginContract.READ_CACHED_STRIPE, request)
         .map(cached -> cached.cells().stream().map(InlineBytes::buffer).toList())
         .andThen(factory.hedging()::recordCachedRead)
-        .otherwise(List.of())
-        .onSuccess(read -> {
+        .compose(read -> {
           if (stripe == range.firstStripe()) {
             read.forEach(_ -> factory.hedging().recordRead());
           }
-          for (int from = 0; from < read.size(); from += cells.size()) {
-            cachedStripes.add(read.subList(from, from + cells.size()));
-          }
+          return decodeCached(decoder, indexes, read);
+        })
+        .otherwise(List.of())
+        .onSuccess(stripes -> {
+          cachedStripes.addAll(stripes);
           if (closed) {
             releaseCached();
           }
         })
         .mapEmpty();
+  }
+
+  /// Turns the verified spans of consecutive stripes into their requested bytes.
+  private Future<List<List<Buffer>>> decodeCached(
+      StripeDecoder first, int[] sources, List<Buffer> spans) {
+    var decoders = new ArrayList<StripeDecoder>();
+    for (int row = 0; row < spans.size() / sources.length; row++) {
+      decoders.add(row == 0 ? first : decoder(first.stripe() + row));
+    }
+    int costBytes = first.needsRebuild(sources) ? spans.stream().mapToInt(Buffer::length).sum() : 0;
+    return OrderedComputeQueue.run(
+        factory.env(),
+        costBytes,
+        () -> {
+          var stripes = new ArrayList<List<Buffer>>();
+          for (var decoder : decoders) {
+            int from = stripes.size() * sources.length;
+            stripes.add(
+                decoder.decodeVerified(sources, spans.subList(from, from + sources.length)));
+          }
+          return stripes;
+        });
   }
 
   private void releaseCached() {

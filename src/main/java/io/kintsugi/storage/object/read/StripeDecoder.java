@@ -9,9 +9,10 @@ import io.kintsugi.core.stream.BlockBufferPool;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.vertx.core.buffer.Buffer;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
-import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 
 /// Verifies the blocks of one stripe and decodes its bytes `from` (inclusive) to `to` (exclusive).
@@ -31,15 +32,21 @@ public record StripeDecoder(ShardHeader header, ClusterKey key, int stripe, int 
 
   public record Finding(int index, ShardBlock.BlockStatus verdict) {}
 
-  /// Verifies the blocks, reconstructs missing data cells and extracts the range. Nothing is copied
-  /// unless a cell is missing.
+  /// The payload bytes `from` (inclusive) to `to` (exclusive) of a block.
+  record Span(int from, int to) {
+    int lengthBytes() {
+      return to - from;
+    }
+  }
+
+  /// Verifies the blocks, reconstructs missing data cells and extracts the range.
   ///
   /// @param sources in index order: all data shards that overlap the range, or any k shards
   public Outcome decode(List<SourceBlock> sources) {
+    int[] indexes = indexesOf(sources);
     var findings = new ArrayList<Finding>();
-    boolean rebuilding = needsRebuild(sources);
     for (var source : sources) {
-      var verdict = verify(source, rebuilding);
+      var verdict = verify(source, needsRebuild(indexes));
       if (verdict != ShardBlock.BlockStatus.GOOD) {
         findings.add(new Finding(source.index(), verdict));
       }
@@ -47,104 +54,119 @@ public record StripeDecoder(ShardHeader header, ClusterKey key, int stripe, int 
     if (!findings.isEmpty()) {
       return new Outcome.Corrupt(List.copyOf(findings));
     }
-    return new Outcome.Decoded(
-        sliceRange(
-            rebuilding ? rebuild(sources) : index -> sources.get(index - firstCell()).block()));
+    var spans = new ArrayList<Buffer>();
+    for (var source : sources) {
+      var span = spanOf(source.index(), indexes);
+      int start = StripeLayout.BLOCK_HEADER_BYTES + span.from();
+      spans.add(BufferLease.narrow(source.block(), start, start + span.lengthBytes()));
+    }
+    return new Outcome.Decoded(decodeVerified(indexes, spans));
   }
 
   /// @param whole false to verify only the part of the block that is in the range
   private ShardBlock.BlockStatus verify(SourceBlock source, boolean whole) {
-    var block = ZeroCopyBuffers.view(source.block());
-    var shard = header.withIndex(source.index());
-    return whole
-        ? ShardBlock.verifyRange(block, shard, stripe, key, 0, header.layout().cellBytes(stripe))
-        : ShardBlock.verifyRange(
-            block, shard, stripe, key, fromInCell(source.index()), toInCell(source.index()));
+    var span = whole ? new Span(0, cellBytes()) : rangeInCell(source.index());
+    return ShardBlock.verifyRange(
+        ZeroCopyBuffers.view(source.block()),
+        header.withIndex(source.index()),
+        stripe,
+        key,
+        span.from(),
+        span.to());
   }
 
-  /// Returns where the range starts in the block of a shard that needs no decoding.
-  int fromInCell(int index) {
-    return Math.max(0, from - cellOffset(index));
+  /// Returns which part of a source's block is needed if the range is decoded from `sources`.
+  Span spanOf(int index, int[] sources) {
+    return needsRebuild(sources) ? rebuiltSpan() : rangeInCell(index);
   }
 
-  int toInCell(int index) {
-    return Math.min(header.layout().cellBytes(stripe), to - cellOffset(index));
+  /// Returns the range, and takes over the buffers. Nothing is copied unless a cell is missing.
+  ///
+  /// @param spans the verified bytes of each source, as given by [#spanOf]
+  List<Buffer> decodeVerified(int[] sources, List<Buffer> spans) {
+    if (!needsRebuild(sources)) {
+      return spans;
+    }
+    var cells = new Buffer[header.layout().geometry().n()];
+    for (int i = 0; i < sources.length; i++) {
+      cells[sources[i]] = spans.get(i);
+    }
+    rebuildMissing(sources, cells);
+    var buffers = new ArrayList<Buffer>();
+    int start = rebuiltSpan().from();
+    for (int index = 0; index < cells.length; index++) {
+      if (index >= firstCell() && index <= lastCell()) {
+        var wanted = rangeInCell(index);
+        buffers.add(BufferLease.narrow(cells[index], wanted.from() - start, wanted.to() - start));
+      } else if (cells[index] != null) {
+        BufferLease.release(cells[index]);
+      }
+    }
+    return buffers;
   }
 
-  private int cellOffset(int index) {
-    return header.k() == 1 ? 0 : index * header.layout().cellBytes(stripe);
+  /// Adds the cells that overlap the range and are not among the sources.
+  private void rebuildMissing(int[] sources, Buffer[] cells) {
+    int[] missing =
+        IntStream.rangeClosed(firstCell(), lastCell())
+            .filter(index -> cells[index] == null)
+            .toArray();
+    if (missing.length == 0) {
+      return;
+    }
+    int lengthBytes = rebuiltSpan().lengthBytes();
+    var inputs = new ByteBuffer[sources.length];
+    Arrays.setAll(inputs, i -> ZeroCopyBuffers.view(cells[sources[i]]).slice());
+    var outputs = new ByteBuffer[missing.length];
+    for (int i = 0; i < missing.length; i++) {
+      var array = BlockBufferPool.acquireAtLeast(lengthBytes);
+      outputs[i] = ByteBuffer.wrap(array);
+      cells[missing[i]] = BlockBufferPool.lease(array, 0, lengthBytes);
+    }
+    var geometry = header.layout().geometry();
+    ReedSolomonCodec.of(geometry.k(), geometry.m())
+        .rebuild(sources, inputs, missing, outputs, lengthBytes);
+  }
+
+  /// Each byte of a cell is computed from the bytes at the same position in the other cells.
+  private Span rebuiltSpan() {
+    return firstCell() == lastCell() ? rangeInCell(firstCell()) : new Span(0, cellBytes());
+  }
+
+  private Span rangeInCell(int index) {
+    int cellOffset = header.k() == 1 ? 0 : index * cellBytes();
+    return new Span(Math.max(0, from - cellOffset), Math.min(cellBytes(), to - cellOffset));
   }
 
   /// Returns about how many bytes [#decode] must hash or reconstruct.
   int costBytes(List<SourceBlock> sources) {
-    if (needsRebuild(sources)) {
-      return sources.size() * header.layout().cellBytes(stripe);
-    }
-    return to - from;
+    return needsRebuild(indexesOf(sources)) ? sources.size() * cellBytes() : to - from;
+  }
+
+  private static int[] indexesOf(List<SourceBlock> sources) {
+    var indexes = new int[sources.size()];
+    Arrays.setAll(indexes, i -> sources.get(i).index());
+    return indexes;
   }
 
   /// Returns false if the sources are exactly the cells of the range. With k = 1, every shard is a
   /// full replica.
-  private boolean needsRebuild(List<SourceBlock> sources) {
-    return header.layout().geometry().k() > 1
-        && (sources.size() != lastCell() - firstCell() + 1
-            || sources.getFirst().index() != firstCell()
-            || sources.getLast().index() != lastCell());
+  boolean needsRebuild(int[] sources) {
+    return header.k() > 1
+        && (sources.length != lastCell() - firstCell() + 1
+            || sources[0] != firstCell()
+            || sources[sources.length - 1] != lastCell());
+  }
+
+  private int cellBytes() {
+    return header.layout().cellBytes(stripe);
   }
 
   private int firstCell() {
-    return from / header.layout().cellBytes(stripe);
+    return from / cellBytes();
   }
 
   private int lastCell() {
-    return (to - 1) / header.layout().cellBytes(stripe);
-  }
-
-  /// Returns the block of each data shard that overlaps the range. The codec works on arrays, but
-  /// the originals are returned, which a socket can take without another copy.
-  private IntFunction<Buffer> rebuild(List<SourceBlock> sources) {
-    var geometry = header.layout().geometry();
-    int cellBytes = header.layout().cellBytes(stripe);
-    int blockBytes = StripeLayout.BLOCK_HEADER_BYTES + cellBytes;
-    var shards = new byte[geometry.n()][0];
-    var blocks = new Buffer[geometry.n()];
-    for (var source : sources) {
-      shards[source.index()] = BlockBufferPool.acquire(blockBytes);
-      source.block().getBytes(shards[source.index()]);
-      blocks[source.index()] = source.block();
-    }
-    int[] missing =
-        IntStream.rangeClosed(firstCell(), lastCell())
-            .filter(index -> shards[index].length == 0)
-            .toArray();
-    if (missing.length > 0) {
-      for (int index : missing) {
-        shards[index] = BlockBufferPool.acquire(blockBytes);
-        blocks[index] = BlockBufferPool.lease(shards[index], 0, blockBytes);
-      }
-      int[] present = sources.stream().mapToInt(SourceBlock::index).toArray();
-      ReedSolomonCodec.of(geometry.k(), geometry.m())
-          .rebuild(shards, present, missing, StripeLayout.BLOCK_HEADER_BYTES, cellBytes);
-    }
-    for (var source : sources) {
-      BlockBufferPool.release(shards[source.index()]);
-      if (source.index() < firstCell() || source.index() > lastCell()) {
-        BufferLease.release(source.block());
-      }
-    }
-    return index -> blocks[index];
-  }
-
-  private List<Buffer> sliceRange(IntFunction<Buffer> blocks) {
-    int cellBytes = header.layout().cellBytes(stripe);
-    var buffers = new ArrayList<Buffer>();
-    for (int position = from; position < to; ) {
-      int cellOffset = position % cellBytes;
-      int length = Math.min(to - position, cellBytes - cellOffset);
-      int start = StripeLayout.BLOCK_HEADER_BYTES + cellOffset;
-      buffers.add(BufferLease.narrow(blocks.apply(position / cellBytes), start, start + length));
-      position += length;
-    }
-    return buffers;
+    return (to - 1) / cellBytes();
   }
 }

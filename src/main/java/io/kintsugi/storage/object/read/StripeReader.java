@@ -103,7 +103,7 @@ final class StripeReader {
   }
 
   Future<List<Buffer>> read() {
-    return segment.readCached(stripe, this::directSources, this::readFromStreams);
+    return segment.readCached(stripe, this::selectSources, this::readFromStreams);
   }
 
   /// Returns the shards that a read would start with now.
@@ -114,13 +114,6 @@ final class StripeReader {
       case ReadSourceSelection.Rebuild(var shards) -> toReplicas(shards, usable);
       case ReadSourceSelection.Insufficient() -> List.of();
     };
-  }
-
-  private List<ShardReplica> directSources() {
-    var usable = usableReplicas();
-    return select(usable) instanceof ReadSourceSelection.Direct(var shards)
-        ? toReplicas(shards, usable)
-        : List.of();
   }
 
   private Future<List<Buffer>> readFromStreams() {

@@ -164,7 +164,7 @@ class ReadSourceSelectionTest {
     addRanked(2, rank(HEALTHY, 100, 90));
     addRanked(3, rank(HEALTHY, 100, 90));
     addRanked(4, rank(HEALTHY, 100, 80));
-    assertThat(choose(0, 2)).isEqualTo("rebuild [1, 2, 4]");
+    assertThat(choose(0, 2)).isEqualTo("rebuild [1, 2, 3]");
     assertThat(choose(0, 0)).isEqualTo("direct [0]");
   }
 
@@ -175,6 +175,14 @@ class ReadSourceSelectionTest {
     addRanked(2, rank(HEALTHY, 100, 50));
     addRanked(3, rank(HEALTHY, 100, 1));
     assertThat(choose(0, 2)).isEqualTo("direct [0, 1, 2]");
+  }
+
+  @Test
+  void prefersTheXorParityToFasterOne() {
+    addGood(0, 2);
+    addRanked(3, rank(HEALTHY, 100, 50));
+    addRanked(4, rank(HEALTHY, 100, 1));
+    assertThat(choose(0, 2)).isEqualTo("rebuild [0, 2, 3]");
   }
 
   @Test
