@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -18,7 +19,8 @@ import org.slf4j.LoggerFactory;
 /// The scalar kernel is used at startup, because vector code is hundreds of times slower until the
 /// JIT has compiled it. A vector kernel takes over once it is warmed up, matches the scalar output
 /// and is measurably faster. On a busy machine the JIT may not get to it in time, so the choice is
-/// repeated while the scalar kernel wins. It is postponed while there is no CPU time to spare.
+/// repeated while the scalar kernel wins. It is postponed while there is no CPU time to spare,
+/// unless the scalar kernel has itself used up more than the test would.
 public final class KernelSelector {
   private static final Logger LOG = LoggerFactory.getLogger(KernelSelector.class);
   private static final Duration FIRST_RETRY_DELAY = Duration.ofSeconds(30);
@@ -28,6 +30,10 @@ public final class KernelSelector {
 
   private static final Duration MAX_RETRY_DELAY = Duration.ofDays(1);
 
+  /// The scalar kernel takes about as much CPU time for this as the self-test does.
+  private static final long MAX_POSTPONED_BYTES = 1L << 30;
+
+  private static final LongAdder CODED_BYTES = new LongAdder();
   private static final AtomicBoolean STARTED = new AtomicBoolean();
   private static final CountDownLatch NEEDED = new CountDownLatch(1);
   private static final CountDownLatch SELECTED = new CountDownLatch(1);
@@ -59,7 +65,9 @@ public final class KernelSelector {
     }
   }
 
-  static CodingKernel current() {
+  /// Returns the kernel for a task that reads this many bytes.
+  static CodingKernel current(long inputBytes) {
+    CODED_BYTES.add(inputBytes);
     NEEDED.countDown();
     return active;
   }
@@ -88,7 +96,7 @@ public final class KernelSelector {
       boolean _ = NEEDED.await(delay.toNanos(), TimeUnit.NANOSECONDS);
       selectWithRetries(
           candidates(),
-          KernelSelfTest::isStarved,
+          () -> CODED_BYTES.sum() < MAX_POSTPONED_BYTES && KernelSelfTest.isStarved(),
           KernelSelfTest::selectFastest,
           Thread::sleep,
           kernel -> {
