@@ -137,7 +137,7 @@ public final class RequestBodyPump {
     boolean last = ended;
     buffered = new ArrayList<>();
     bufferedBytes = 0;
-    if (batchBytes <= MAX_INLINE_BYTES || !verifier.hashesPayload()) {
+    if (batchBytes <= MAX_INLINE_BYTES || !verifier.isExpensive()) {
       decodeInline(batch, last);
     } else {
       busy = true;

@@ -100,8 +100,15 @@ public final class RequestBodyVerifier {
     return expectedMd5 == null ? null : HexFormat.of().formatHex(expectedMd5);
   }
 
-  boolean hashesPayload() {
-    return chunked != null || sha256 != null || md5 != null || declared != null;
+  /// Returns false if the payload needs at most a CRC that the processor computes, which takes less
+  /// time than handing it to another thread.
+  boolean isExpensive() {
+    return (payload instanceof PayloadSigningMode.Streaming(var signed, _) && signed)
+        || sha256 != null
+        || md5 != null
+        || (declared != null
+            && declared.algorithm() != ChecksumAlgorithm.CRC32
+            && declared.algorithm() != ChecksumAlgorithm.CRC32C);
   }
 
   /// Decodes the first `length` bytes in place, hashes the payload and returns its length.

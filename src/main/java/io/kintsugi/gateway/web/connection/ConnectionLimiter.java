@@ -59,6 +59,11 @@ public final class ConnectionLimiter {
   public record Limits(
       int maxConnections, long maxHeldBytes, long maxBufferBytes, Duration idleTimeout) {}
 
+  /// How much of a response is encrypted into one buffer. By default, every record of 16 KiB gets
+  /// its own buffer and write. HTTP/2 keeps that, because its small frames would be copied
+  /// together.
+  private static final int TLS_WRITE_BYTES = 128 * 1024;
+
   private final RuntimeEnvironment env;
   private final Http1ServerConfig http;
   private final Limits limits;
@@ -99,7 +104,11 @@ public final class ConnectionLimiter {
         port,
         channel -> {
           var tracker = track(channel);
-          if (channel.pipeline().get(SslHandler.class) != null) {
+          var tls = channel.pipeline().get(SslHandler.class);
+          if (tls != null) {
+            if (!monitored) {
+              tls.setWrapDataSize(TLS_WRITE_BYTES);
+            }
             channel.pipeline().addFirst(new PlainHttpResponder(!monitored));
           }
           ChannelAccess.afterProtocolDetection(

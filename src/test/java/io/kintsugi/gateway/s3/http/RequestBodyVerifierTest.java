@@ -69,7 +69,23 @@ class RequestBodyVerifierTest {
     var verifier = RequestBodyVerifier.of(head, UNSIGNED, null, 9, true);
 
     assertThat(verifier.delegateMd5()).isEqualTo("25f9e794323b453885f5181f1b624d0b");
-    assertThat(verifier.hashesPayload()).isFalse();
+    assertThat(verifier.isExpensive()).isFalse();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "crc32, false, false",
+    "crc32c, false, false",
+    "crc32, true, true",
+    "sha256, false, true"
+  })
+  void onlyHardwareCrcsStayOnTheEventLoop(String checksum, boolean signed, boolean expensive) {
+    var headers = Map.of("x-amz-trailer", "x-amz-checksum-" + checksum);
+    var head = S3RequestHead.parse("PUT", "/b-1/k", headers.entrySet());
+    var payload = new PayloadSigningMode.Streaming(signed, true);
+
+    assertThat(RequestBodyVerifier.of(head, payload, null, 9, true).isExpensive())
+        .isEqualTo(expensive);
   }
 
   @Test
