@@ -42,6 +42,17 @@ public final class BlockBufferPool {
         lengthBytes > BLOCK_BYTES / 2 ? Math.max(BLOCK_BYTES, lengthBytes) : lengthBytes);
   }
 
+  /// Borrows up to a block for bytes that go to a socket. It is off the heap if possible, because a
+  /// write with any part on the heap is copied as a whole.
+  public static BorrowedBuffer borrowForOutput(int lengthBytes) {
+    var block = lengthBytes > BLOCK_BYTES / 4 ? OffHeapPool.BLOCKS.tryLease() : null;
+    if (block != null) {
+      return new BorrowedBuffer(block.bytes().clear().slice(0, lengthBytes), block.release());
+    }
+    var array = acquireAtLeast(lengthBytes);
+    return new BorrowedBuffer(ByteBuffer.wrap(array).slice(0, lengthBytes), () -> release(array));
+  }
+
   /// Returns an array to the pool. Call it once, after the last access.
   public static void release(byte[] array) {
     if (isPooled(array.length)) {

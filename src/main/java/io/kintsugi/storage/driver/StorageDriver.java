@@ -2,6 +2,7 @@ package io.kintsugi.storage.driver;
 
 import io.kintsugi.contract.origin.OriginFinding;
 import io.kintsugi.contract.origin.UserFileAttributes;
+import io.kintsugi.core.stream.BorrowedBuffer;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -651,9 +652,4 @@ public interface StorageDriver extends AutoCloseable {
     @Override
     void close();
   }
-
-  /// Data in a driver-owned buffer.
-  ///
-  /// @param release returns the buffer to the driver; run at most once, after the last access
-  record BorrowedBuffer(ByteBuffer bytes, Runnable release) {}
 }

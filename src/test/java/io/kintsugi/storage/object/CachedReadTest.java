@@ -20,6 +20,7 @@ import io.kintsugi.core.stream.StreamTransport;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
+import io.vertx.core.internal.buffer.BufferInternal;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -108,6 +109,16 @@ class CachedReadTest extends ObjectTestBase {
     assertDownload(STRIPE + 10, 2 * STRIPE);
 
     assertThat(streamReads()).isZero();
+  }
+
+  /// Any other buffer would be copied before it reaches a socket.
+  @Test
+  void plaintextArrivesInWholeBlocksOffTheHeap() {
+    fixture.call(() -> fixture.putEncrypted("k", body, body.length()));
+
+    var direct = assertDownload(1000, 1000 + 4 * STRIPE);
+
+    assertThat(direct).containsOnly(true);
   }
 
   @Test
@@ -222,11 +233,11 @@ class CachedReadTest extends ObjectTestBase {
     }
   }
 
-  /// Holds all buffers until the end, like a slow socket.
-  private void assertDownload(int from, int to) {
+  /// Holds all buffers until the end, like a slow socket. Returns which were off the heap.
+  private List<Boolean> assertDownload(int from, int to) {
     var buffers = new ArrayList<Buffer>();
     fixture.call(() -> {
-      var source = fixture.env().streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
+      var source = fixture.env().streams().listen(8 * StripeLayout.PAYLOAD_BYTES);
       var ended = Promise.<Boolean>promise();
       source.handler(buffers::add);
       source.endHandler(_ -> ended.tryComplete(true));
@@ -236,8 +247,11 @@ class CachedReadTest extends ObjectTestBase {
     var received = Buffer.buffer();
     buffers.forEach(received::appendBuffer);
     assertThat(Arrays.mismatch(received.getBytes(), body.getBytes(from, to))).isEqualTo(-1);
+    var direct =
+        buffers.stream().map(bytes -> ((BufferInternal) bytes).getByteBuf().isDirect()).toList();
     buffers.forEach(BufferLease::release);
     awaitReleased();
+    return direct;
   }
 
   private Future<?> open(ByteStreamSource source, ByteRange range) {

@@ -11,7 +11,7 @@ import io.kintsugi.contract.origin.OriginContract.PrefetchShard;
 import io.kintsugi.contract.origin.OriginContract.ReadCachedStripe;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.format.StripeLayout;
-import io.kintsugi.storage.driver.StorageDriver.BorrowedBuffer;
+import io.kintsugi.core.stream.BorrowedBuffer;
 import io.kintsugi.storage.driver.StorageDriver.CachedFile;
 import io.kintsugi.storage.driver.local.LocalDriver;
 import io.kintsugi.testing.BlockForgery;

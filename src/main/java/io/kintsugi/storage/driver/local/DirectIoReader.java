@@ -2,6 +2,8 @@ package io.kintsugi.storage.driver.local;
 
 import static java.nio.file.StandardOpenOption.READ;
 
+import io.kintsugi.core.stream.BorrowedBuffer;
+import io.kintsugi.core.stream.OffHeapPool;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.support.ErrnoMapper;
@@ -21,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 record DirectIoReader(String name, FileChannel channel, OpenFileRegistry files)
     implements StorageDriver.ReadHandle {
   /// Alignment of offsets, lengths and addresses. Valid for any block size that divides it.
-  static final int ALIGNMENT = 1 << 12;
+  static final int ALIGNMENT = OffHeapPool.ALIGNMENT;
 
   /// Null if this JDK lacks the optional module that defines the option.
   static final @Nullable OpenOption DIRECT = findDirectOption();
@@ -77,7 +79,7 @@ record DirectIoReader(String name, FileChannel channel, OpenFileRegistry files)
         name,
         () -> {
           var pending = new ArrayDeque<>(targets);
-          var page = OffHeapPool.HUGE_PAGES.tryLease();
+          var page = HugePages.POOL.tryLease();
           var buffer = page == null ? OffHeapPool.BLOCKS.acquire() : page.bytes();
           try {
             long read = 0;
@@ -101,21 +103,19 @@ record DirectIoReader(String name, FileChannel channel, OpenFileRegistry files)
   }
 
   @Override
-  public StorageDriver.@Nullable BorrowedBuffer readPooled(long position, int lengthBytes)
+  public @Nullable BorrowedBuffer readPooled(long position, int lengthBytes)
       throws DriverException {
     var page =
-        position % ALIGNMENT + lengthBytes <= HugePages.BYTES
-            ? OffHeapPool.HUGE_PAGES.tryLease()
-            : null;
+        position % ALIGNMENT + lengthBytes <= HugePages.BYTES ? HugePages.POOL.tryLease() : null;
     if (page == null) {
       return null;
     }
-    StorageDriver.BorrowedBuffer lease = null;
+    BorrowedBuffer lease = null;
     try {
       var bytes = ErrnoMapper.callIo(name, () -> readAligned(page.bytes(), lengthBytes, position));
       // A read can also stop short at a bad sector. The fallback read then reports the error.
       if (bytes.remaining() == lengthBytes || position + bytes.remaining() >= sizeBytes()) {
-        lease = new StorageDriver.BorrowedBuffer(bytes, page.release());
+        lease = new BorrowedBuffer(bytes, page.release());
       }
       return lease;
     } finally {

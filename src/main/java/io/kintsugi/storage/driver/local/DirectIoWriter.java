@@ -3,6 +3,7 @@ package io.kintsugi.storage.driver.local;
 import static io.kintsugi.storage.driver.support.ErrnoMapper.runIo;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import io.kintsugi.core.stream.BorrowedBuffer;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
@@ -36,7 +37,7 @@ final class DirectIoWriter implements StorageDriver.WriteHandle {
   DirectIoWriter(
       LocalFile.SequentialWriter buffered,
       FileChannel direct,
-      StorageDriver.BorrowedBuffer page,
+      BorrowedBuffer page,
       long sizeBytes) {
     this.buffered = buffered;
     this.direct = direct;
@@ -50,7 +51,7 @@ final class DirectIoWriter implements StorageDriver.WriteHandle {
   static StorageDriver.WriteHandle open(
       LocalFile.SequentialWriter buffered, Path path, long sizeBytes) throws DriverException {
     var option = DirectIoReader.DIRECT;
-    var page = option == null ? null : OffHeapPool.HUGE_PAGES.tryLease();
+    var page = option == null ? null : HugePages.POOL.tryLease();
     if (page == null) {
       return buffered;
     }

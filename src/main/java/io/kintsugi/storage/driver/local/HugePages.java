@@ -4,6 +4,7 @@ import static java.lang.foreign.ValueLayout.ADDRESS;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
 import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
+import io.kintsugi.core.stream.OffHeapPool;
 import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.MemorySegment;
@@ -15,6 +16,8 @@ import org.jspecify.annotations.Nullable;
 /// descriptor, so a virtual disk can take five times as long to fill 512 small pages.
 final class HugePages {
   static final int BYTES = 2 << 20;
+
+  static final OffHeapPool POOL = new OffHeapPool(BYTES, HugePages::allocate);
 
   private static final int MADV_DONTNEED = 4;
 

@@ -4,6 +4,8 @@ import static io.kintsugi.storage.driver.support.ErrnoMapper.callIo;
 import static io.kintsugi.storage.driver.support.ErrnoMapper.runIo;
 
 import io.kintsugi.core.stream.BlockBufferPool;
+import io.kintsugi.core.stream.BorrowedBuffer;
+import io.kintsugi.core.stream.OffHeapPool;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.support.OpenFileRegistry;
@@ -96,7 +98,7 @@ final class LocalFile {
     }
 
     @Override
-    public StorageDriver.@Nullable BorrowedBuffer readPooled(long position, int lengthBytes)
+    public @Nullable BorrowedBuffer readPooled(long position, int lengthBytes)
         throws DriverException {
       var lease = lengthBytes <= BlockBufferPool.BLOCK_BYTES ? OffHeapPool.BLOCKS.tryLease() : null;
       if (lease == null) {
@@ -105,7 +107,7 @@ final class LocalFile {
       try {
         var bytes = lease.bytes().clear().limit(lengthBytes);
         read(bytes, position);
-        return new StorageDriver.BorrowedBuffer(bytes.flip().slice(), lease.release());
+        return new BorrowedBuffer(bytes.flip().slice(), lease.release());
       } catch (DriverException e) {
         lease.release().run();
         throw e;

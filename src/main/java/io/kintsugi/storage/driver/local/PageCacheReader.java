@@ -1,5 +1,7 @@
 package io.kintsugi.storage.driver.local;
 
+import io.kintsugi.core.stream.BorrowedBuffer;
+import io.kintsugi.core.stream.OffHeapPool;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.support.PathValidator;
@@ -55,8 +57,7 @@ final class PageCacheReader {
     }
 
     @Override
-    public StorageDriver.@Nullable BorrowedBuffer read(
-        long position, int lengthBytes, boolean wait) {
+    public @Nullable BorrowedBuffer read(long position, int lengthBytes, boolean wait) {
       var lease = OffHeapPool.BLOCKS.tryLease();
       if (lease == null) {
         return null;
@@ -64,7 +65,7 @@ final class PageCacheReader {
       var bytes = lease.bytes().clear().slice(0, lengthBytes);
       long read = DescriptorCalls.read(descriptor, MemorySegment.ofBuffer(bytes), position, wait);
       if (read == lengthBytes) {
-        return new StorageDriver.BorrowedBuffer(bytes, lease.release());
+        return new BorrowedBuffer(bytes, lease.release());
       }
       lease.release().run();
       if (read == -DescriptorCalls.EOPNOTSUPP && supported) {

@@ -9,11 +9,10 @@ import io.kintsugi.contract.model.object.ByteRange;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.stream.BufferLease;
+import io.kintsugi.storage.object.support.OrderedComputeQueue;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
-import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -53,50 +52,40 @@ public final class DecryptingContentSource implements ContentSource {
 
   @Override
   public long memoryBytes(long lengthBytes) {
-    return stored.memoryBytes(lengthBytes) + CipherStream.memoryBytes(lengthBytes);
+    return stored.memoryBytes(lengthBytes) + DecryptingStream.memoryBytes(lengthBytes);
   }
 
   private final class DecryptingReader implements ContentReader {
     private final ReadPlan plan;
     private final DecryptingStream stream;
-    private List<Buffer> plaintext = new ArrayList<>();
+    private final OrderedComputeQueue queue = new OrderedComputeQueue(env);
     private @Nullable ContentReader headerReader;
     private @Nullable ContentReader bodyReader;
-    private boolean ended;
     private boolean closed;
 
     DecryptingReader(ByteRange.Slice range) {
       plan = EncryptionMetadata.layout(info).plan(range);
-      stream = new DecryptingStream(env, key, plan, this::collect);
+      stream = new DecryptingStream(key, plan);
     }
 
-    private Future<Void> collect(Buffer bytes) {
-      if (bytes.length() > 0) {
-        plaintext.add(bytes);
-      }
-      return Future.succeededFuture();
-    }
-
-    /// Returns what has been decrypted so far, while later batches are still in progress.
+    /// Decrypts a stripe in one task, while the source reads ahead.
     @Override
     public Future<List<Buffer>> next() {
       if (closed) {
-        return Future.failedFuture(KintsugiException.cancelled("The read was cancelled"));
-      }
-      if (ended || !plaintext.isEmpty()) {
-        var buffers = plaintext;
-        plaintext = new ArrayList<>();
-        return Future.succeededFuture(buffers);
+        return Future.failedFuture(cancelled());
       }
       var reader = bodyReader;
-      var progress = reader == null ? openBody() : reader.next().compose(this::decrypt);
-      return progress.compose(_ -> next());
+      return reader == null
+          ? openBody().compose(_ -> next())
+          : reader.next().compose(this::decryptOrEnd);
     }
 
     private Future<Void> openBody() {
       var range = plan.header();
-      var started =
-          range == null ? Future.<Void>succeededFuture() : readHeader(range).compose(stream::write);
+      Future<?> started =
+          range == null
+              ? Future.succeededFuture()
+              : readHeader(range).compose(header -> decrypt(List.of(header)));
       return started.map(_ -> {
         var body = plan.body();
         bodyReader = stored.open(body.offset(), body.lengthBytes());
@@ -122,23 +111,39 @@ public final class DecryptingContentSource implements ContentSource {
           });
     }
 
-    private Future<Void> decrypt(List<Buffer> ciphertext) {
+    private Future<List<Buffer>> decryptOrEnd(List<Buffer> ciphertext) {
       if (ciphertext.isEmpty()) {
-        ended = true;
-        return stream.finish();
+        stream.finish();
+        return Future.succeededFuture(List.of());
       }
-      return SequentialFutures.forEach(
-          ciphertext,
-          bytes -> {
-            var writable = stream.write(bytes);
-            BufferLease.release(bytes);
-            return writable;
-          });
+      return decrypt(ciphertext)
+          .compose(blocks -> blocks.isEmpty() ? next() : Future.succeededFuture(blocks));
+    }
+
+    private Future<List<Buffer>> decrypt(List<Buffer> ciphertext) {
+      if (closed) {
+        ciphertext.forEach(BufferLease::release);
+        return Future.failedFuture(cancelled());
+      }
+      int lengthBytes = ciphertext.stream().mapToInt(Buffer::length).sum();
+      return queue.submit(lengthBytes, () -> stream.update(ciphertext));
+    }
+
+    private static KintsugiException cancelled() {
+      return KintsugiException.cancelled("The read was cancelled");
     }
 
     @Override
     public void close() {
       closed = true;
+      // A task may still be writing to the stream's block.
+      var _ =
+          queue.submit(
+              0,
+              () -> {
+                stream.close();
+                return null;
+              });
       if (headerReader != null) {
         headerReader.close();
       }

@@ -7,79 +7,153 @@ import io.kintsugi.common.encryption.CipherLayout.ReadPlan;
 import io.kintsugi.common.encryption.DataKey;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.format.StripeLayout;
 import io.kintsugi.core.stream.BlockBufferPool;
+import io.kintsugi.core.stream.BorrowedBuffer;
 import io.kintsugi.core.stream.BufferLease;
-import io.kintsugi.storage.object.support.OrderedComputeQueue;
-import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
-import java.util.function.Function;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Decrypts a range of an object. Its input is the plan's header, if any, followed by its body. It
-/// emits only authenticated plaintext, and fails with `CORRUPT` at the first invalid chunk.
-final class DecryptingStream extends CipherStream {
+/// emits only authenticated plaintext, and fails with `CORRUPT` at the first invalid chunk. Calls
+/// may come from any thread, but must not overlap.
+///
+/// Implementation note: the JDK's cipher works on arrays, so each chunk passes through two that
+/// stay in the processor's cache. The plaintext is collected off the heap in blocks of the usual
+/// length, which a download's window does not split and a socket takes without a copy.
+final class DecryptingStream {
   private final DataKey key;
-  private final ReadPlan plan;
-  private final OrderedComputeQueue queue;
+  private final ArrayDeque<ChunkRange> remaining;
+  private final long endOffset;
+  private final byte[] ciphertext;
+  private final byte[] plaintext;
   private @Nullable StreamSegmentDecrypter decrypter;
+  private @Nullable BorrowedBuffer output;
+  private int filledBytes;
 
-  DecryptingStream(
-      RuntimeEnvironment env, DataKey key, ReadPlan plan, Function<Buffer, Future<Void>> output) {
-    super(plan.chunks(), output);
+  /// The position in the object's plaintext of the next byte to emit.
+  private long offset;
+
+  DecryptingStream(DataKey key, ReadPlan plan) {
     this.key = key;
-    this.plan = plan;
-    queue = new OrderedComputeQueue(env);
+    remaining = new ArrayDeque<>(plan.chunks());
+    offset = plan.plaintext().offset();
+    endOffset = offset + plan.plaintext().lengthBytes();
+    long storedBytes = plan.chunks().stream().mapToLong(ChunkRange::storedBytes).sum();
+    int chunkBytes = (int) Math.min(CipherLayout.CHUNK_BYTES, storedBytes);
+    ciphertext = new byte[CipherLayout.HEADER_BYTES + chunkBytes];
+    plaintext = new byte[chunkBytes];
   }
 
-  @Override
-  int inputBytes(ChunkRange batch) {
-    return (int) batch.storedBytes() + separateHeaderBytes(batch);
+  /// Estimates the peak memory use for a range of this length: two chunks, and the plaintext of a
+  /// stripe. Each block of ciphertext is released as soon as it is decrypted.
+  static long memoryBytes(long lengthBytes) {
+    return 2L * CipherLayout.CHUNK_BYTES + Math.min(2 * lengthBytes, 8L * StripeLayout.BLOCK_BYTES);
   }
 
-  /// A read that starts in the middle of a part receives the header before its first batch.
-  private int separateHeaderBytes(ChunkRange batch) {
-    boolean startsRead = batch.storedOffset() == plan.chunks().getFirst().storedOffset();
-    return startsRead && batch.first() > 0 ? CipherLayout.HEADER_BYTES : 0;
-  }
-
-  @Override
-  Future<Buffer> transform(ChunkRange batch, byte[] input) {
-    return queue.submit(inputBytes(batch), () -> trim(batch, decrypt(batch, input)));
-  }
-
-  private byte[] decrypt(ChunkRange batch, byte[] input) {
-    var part = batch.part();
-    var ciphertext = ByteBuffer.wrap(input);
-    var plaintext = ByteBuffer.wrap(BlockBufferPool.acquireAtLeast((int) batch.sizeBytes()));
-    long inputOffset = batch.storedOffset() - separateHeaderBytes(batch);
+  /// Takes over the next buffers of the input, and returns the blocks that they complete.
+  List<Buffer> update(List<Buffer> input) {
+    var blocks = new ArrayList<Buffer>();
     try {
-      if (decrypter == null || batch.first() == 0) {
-        decrypter = key.newDecrypter(part.number(), ciphertext.slice(0, CipherLayout.HEADER_BYTES));
-        ciphertext.position(CipherLayout.HEADER_BYTES);
+      for (var bytes : input) {
+        consume(bytes, blocks);
+        BufferLease.release(bytes);
       }
-      for (int chunk = batch.first(); chunk < batch.end(); chunk++) {
-        ciphertext.limit((int) (part.storedChunkOffset(chunk + 1) - inputOffset));
-        decrypter.decryptSegment(ciphertext, chunk, chunk == part.chunkCount() - 1, plaintext);
+      return blocks;
+    } catch (KintsugiException e) {
+      input.forEach(BufferLease::release);
+      blocks.forEach(BufferLease::release);
+      close();
+      throw e;
+    }
+  }
+
+  /// Throws unless all planned chunks have been authenticated.
+  void finish() {
+    if (!remaining.isEmpty()) {
+      throw wrongLength();
+    }
+  }
+
+  void close() {
+    if (output != null) {
+      output.release().run();
+      output = null;
+    }
+  }
+
+  private void consume(Buffer bytes, List<Buffer> blocks) {
+    for (int position = 0; position < bytes.length(); ) {
+      var rest = remaining.peekFirst();
+      if (rest == null) {
+        throw wrongLength();
       }
+      var chunk = new ChunkRange(rest.part(), rest.first(), rest.first() + 1);
+      // A read that starts in the middle of a part receives the header before its first chunk.
+      int headerBytes = decrypter == null && chunk.first() > 0 ? CipherLayout.HEADER_BYTES : 0;
+      int inputBytes = headerBytes + (int) chunk.storedBytes();
+      int length = Math.min(bytes.length() - position, inputBytes - filledBytes);
+      bytes.getBytes(position, position + length, ciphertext, filledBytes);
+      position += length;
+      filledBytes += length;
+      if (filledBytes == inputBytes) {
+        decrypt(chunk);
+        emit(chunk, blocks);
+        filledBytes = 0;
+        remaining.removeFirst();
+        if (chunk.end() < rest.end()) {
+          remaining.addFirst(new ChunkRange(rest.part(), chunk.end(), rest.end()));
+        }
+      }
+    }
+  }
+
+  private void decrypt(ChunkRange chunk) {
+    var part = chunk.part();
+    var input = ByteBuffer.wrap(ciphertext, 0, filledBytes);
+    try {
+      if (decrypter == null || chunk.first() == 0) {
+        decrypter = key.newDecrypter(part.number(), input.slice(0, CipherLayout.HEADER_BYTES));
+        input.position(CipherLayout.HEADER_BYTES);
+      }
+      boolean last = chunk.end() == part.chunkCount();
+      decrypter.decryptSegment(input, chunk.first(), last, ByteBuffer.wrap(plaintext));
     } catch (GeneralSecurityException e) {
       throw KintsugiException.of(
               FailureCode.CORRUPT,
               "The encrypted data near offset %d was modified on an origin: authentication failed"
-                  .formatted(batch.offset()))
+                  .formatted(chunk.offset()))
           .withCause(e);
     }
-    return plaintext.array();
   }
 
-  /// Drops the parts of the first and last chunk that lie outside the requested range.
-  private Buffer trim(ChunkRange batch, byte[] plaintext) {
-    var range = plan.plaintext();
-    long from = Math.max(range.offset() - batch.offset(), 0);
-    long to = Math.min(range.offset() + range.lengthBytes() - batch.offset(), batch.sizeBytes());
-    return BufferLease.narrow(
-        BlockBufferPool.lease(plaintext, 0, plaintext.length), (int) from, (int) to);
+  /// Appends the part of a decrypted chunk that lies in the requested range to the output.
+  private void emit(ChunkRange chunk, List<Buffer> blocks) {
+    long end = Math.min(endOffset, chunk.offset() + chunk.sizeBytes());
+    while (offset < end) {
+      if (output == null) {
+        int blockBytes = (int) Math.min(StripeLayout.PAYLOAD_BYTES, endOffset - offset);
+        output = BlockBufferPool.borrowForOutput(blockBytes);
+      }
+      var block = output.bytes();
+      int length = (int) Math.min(end - offset, block.remaining());
+      block.put(plaintext, (int) (offset - chunk.offset()), length);
+      offset += length;
+      if (!block.hasRemaining()) {
+        block.flip();
+        blocks.add(output.toBuffer());
+        output = null;
+      }
+    }
+  }
+
+  private static KintsugiException wrongLength() {
+    return KintsugiException.of(
+        FailureCode.INTERNAL_ERROR, "The ciphertext does not have its planned length");
   }
 }

@@ -119,9 +119,9 @@ public record StripeDecoder(ShardHeader header, ClusterKey key, int stripe, int 
     Arrays.setAll(inputs, i -> ZeroCopyBuffers.view(cells[sources[i]]).slice());
     var outputs = new ByteBuffer[missing.length];
     for (int i = 0; i < missing.length; i++) {
-      var array = BlockBufferPool.acquireAtLeast(lengthBytes);
-      outputs[i] = ByteBuffer.wrap(array);
-      cells[missing[i]] = BlockBufferPool.lease(array, 0, lengthBytes);
+      var output = BlockBufferPool.borrowForOutput(lengthBytes);
+      outputs[i] = output.bytes();
+      cells[missing[i]] = output.toBuffer();
     }
     var geometry = header.layout().geometry();
     ReedSolomonCodec.of(geometry.k(), geometry.m())

@@ -25,7 +25,7 @@ import io.kintsugi.contract.object.ObjectContract.PartStored;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.format.StripeLayout;
-import io.kintsugi.storage.object.encryption.CipherStream;
+import io.kintsugi.storage.object.encryption.EncryptingStream;
 import io.kintsugi.storage.object.support.BucketConfigCache;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -232,7 +232,7 @@ public final class WritePipeline {
   private static long memoryBytes(WriteJob job, Bucket bucket) {
     var geometry = RedundancyPolicy.of(bucket).geometry(job.storedBytes());
     long shardBytes = job.storedBytes() / geometry.k() + OVERHEAD_BYTES;
-    long cipherBytes = job.dataKey() == null ? 0 : CipherStream.memoryBytes(job.sizeBytes());
+    long cipherBytes = job.dataKey() == null ? 0 : EncryptingStream.memoryBytes(job.sizeBytes());
     return cipherBytes
         + geometry.n() * Math.min(shardBytes, (long) BUFFERED_STRIPES * StripeLayout.BLOCK_BYTES);
   }

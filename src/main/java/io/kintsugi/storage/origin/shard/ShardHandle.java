@@ -5,6 +5,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.format.PackName;
 import io.kintsugi.core.format.PackRecord;
 import io.kintsugi.core.stream.BlockBufferPool;
+import io.kintsugi.core.stream.BorrowedBuffer;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
@@ -201,7 +202,7 @@ public record ShardHandle(
   }
 
   /// Returns one empty buffer at the end of the file.
-  private static List<Buffer> split(StorageDriver.BorrowedBuffer borrowed) {
+  private static List<Buffer> split(BorrowedBuffer borrowed) {
     int length = borrowed.bytes().remaining();
     var buffers = new ArrayList<Buffer>();
     try (var lease = new BufferLease(borrowed.release())) {

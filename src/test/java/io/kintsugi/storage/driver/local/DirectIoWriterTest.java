@@ -6,8 +6,8 @@ import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.core.stream.BorrowedBuffer;
 import io.kintsugi.storage.driver.DriverException;
-import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.support.OpenFileRegistry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -117,9 +117,8 @@ class DirectIoWriterTest {
     return new LocalFile.SequentialWriter("shard", channel, new OpenFileRegistry());
   }
 
-  private StorageDriver.BorrowedBuffer page() {
-    return new StorageDriver.BorrowedBuffer(
-        ByteBuffer.allocate(HugePages.BYTES), releases::incrementAndGet);
+  private BorrowedBuffer page() {
+    return new BorrowedBuffer(ByteBuffer.allocate(HugePages.BYTES), releases::incrementAndGet);
   }
 
   private static byte[] randomBytes(int lengthBytes) {

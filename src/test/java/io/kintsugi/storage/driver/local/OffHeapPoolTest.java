@@ -3,8 +3,9 @@ package io.kintsugi.storage.driver.local;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.core.stream.BorrowedBuffer;
 import io.kintsugi.core.stream.IdleBuffers;
-import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.core.stream.OffHeapPool;
 import io.kintsugi.storage.driver.support.OpenFileRegistry;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -27,17 +28,17 @@ class OffHeapPoolTest {
   @Test
   @Timeout(60)
   void limitsLeasesAndReclaimsLeakedPermits() throws Exception {
-    var leases = new ArrayList<StorageDriver.BorrowedBuffer>();
-    while (leases.size() < OffHeapPool.HUGE_PAGES.maxLeases()) {
+    var leases = new ArrayList<BorrowedBuffer>();
+    while (leases.size() < HugePages.POOL.maxLeases()) {
       leases.add(awaitLease());
     }
-    assertThat(OffHeapPool.HUGE_PAGES.tryLease()).isNull();
+    assertThat(HugePages.POOL.tryLease()).isNull();
 
     var leaked = leases.removeLast().bytes();
     leases.add(awaitLease());
 
     assertThat(leases.getLast().bytes()).isNotSameAs(leaked);
-    assertThat(OffHeapPool.HUGE_PAGES.tryLease()).isNull();
+    assertThat(HugePages.POOL.tryLease()).isNull();
     leases.forEach(page -> page.release().run());
   }
 
@@ -47,27 +48,27 @@ class OffHeapPoolTest {
     var content = new byte[1_000_000];
     new Random(1).nextBytes(content);
     var file = Files.write(directory.resolve("file"), content);
-    var leases = new ArrayList<StorageDriver.BorrowedBuffer>();
-    while (leases.size() < OffHeapPool.HUGE_PAGES.maxLeases()) {
+    var leases = new ArrayList<BorrowedBuffer>();
+    while (leases.size() < HugePages.POOL.maxLeases()) {
       leases.add(awaitLease());
     }
-    int idle = OffHeapPool.HUGE_PAGES.idleCount();
+    int idle = HugePages.POOL.idleCount();
     var target = ByteBuffer.allocate(content.length);
     try (var reader = requireNonNull(DirectIoReader.open("file", file, new OpenFileRegistry()))) {
       assertThat(reader.read(target, 7)).isEqualTo(content.length - 7);
       assertThat(target.flip()).isEqualTo(ByteBuffer.wrap(content).position(7));
-      assertThat(OffHeapPool.HUGE_PAGES.idleCount()).isEqualTo(idle);
+      assertThat(HugePages.POOL.idleCount()).isEqualTo(idle);
     } finally {
       leases.forEach(page -> page.release().run());
     }
   }
 
-  private static StorageDriver.BorrowedBuffer awaitLease() throws InterruptedException {
-    var page = OffHeapPool.HUGE_PAGES.tryLease();
+  private static BorrowedBuffer awaitLease() throws InterruptedException {
+    var page = HugePages.POOL.tryLease();
     while (page == null) {
       System.gc();
       Thread.sleep(10);
-      page = OffHeapPool.HUGE_PAGES.tryLease();
+      page = HugePages.POOL.tryLease();
     }
     return page;
   }

@@ -1,9 +1,6 @@
-package io.kintsugi.storage.driver.local;
+package io.kintsugi.core.stream;
 
 import io.kintsugi.core.MemoryBudgets;
-import io.kintsugi.core.stream.BlockBufferPool;
-import io.kintsugi.core.stream.IdleBuffers;
-import io.kintsugi.storage.driver.StorageDriver;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.ref.Cleaner;
@@ -17,19 +14,16 @@ import org.jspecify.annotations.Nullable;
 /// Pools off-heap buffers of one size. The kernel reads from and writes to them directly, whereas
 /// the JVM copies an array for every system call. The leased buffers of a pool are limited by
 /// [MemoryBudgets#offHeapPoolBytes].
-final class OffHeapPool {
-  /// For direct reads and writes.
-  static final OffHeapPool HUGE_PAGES = new OffHeapPool(HugePages.BYTES, HugePages::allocate);
+public final class OffHeapPool {
+  /// Of the addresses of [#BLOCKS], as direct I/O requires.
+  public static final int ALIGNMENT = 1 << 12;
 
-  /// For reads of one block through the page cache, and for direct reads that get no huge page.
-  /// Besides the leases, it holds one buffer per reading thread.
-  static final OffHeapPool BLOCKS =
+  /// For blocks that are read through the page cache, rebuilt or decrypted, and for direct reads
+  /// that get no huge page. Besides the leases, it holds one buffer per reading thread.
+  public static final OffHeapPool BLOCKS =
       new OffHeapPool(
           BlockBufferPool.BLOCK_BYTES,
-          () ->
-              Arena.ofAuto()
-                  .allocate(BlockBufferPool.BLOCK_BYTES, DirectIoReader.ALIGNMENT)
-                  .asByteBuffer());
+          () -> Arena.ofAuto().allocate(BlockBufferPool.BLOCK_BYTES, ALIGNMENT).asByteBuffer());
 
   /// With assertions enabled, released buffers are overwritten to expose use after release.
   private static final boolean POISON_ON_RELEASE = OffHeapPool.class.desiredAssertionStatus();
@@ -43,28 +37,28 @@ final class OffHeapPool {
   private final int maxLeases;
   private final Semaphore leasePermits;
 
-  private OffHeapPool(int bufferBytes, Supplier<ByteBuffer> allocator) {
+  public OffHeapPool(int bufferBytes, Supplier<ByteBuffer> allocator) {
     this.allocator = allocator;
     long budgetBytes = Math.max(MemoryBudgets.PROCESS.offHeapPoolBytes(), bufferBytes);
     maxLeases = (int) (budgetBytes / bufferBytes);
     leasePermits = new Semaphore(maxLeases);
   }
 
-  int maxLeases() {
+  public int maxLeases() {
     return maxLeases;
   }
 
-  int idleCount() {
+  public int idleCount() {
     return idle.size();
   }
 
   /// Returns a buffer for the duration of one read.
-  ByteBuffer acquire() {
+  public ByteBuffer acquire() {
     var buffer = idle.pollFirst();
     return buffer == null ? allocator.get() : buffer;
   }
 
-  void release(ByteBuffer buffer) {
+  public void release(ByteBuffer buffer) {
     if (POISON_ON_RELEASE) {
       MemorySegment.ofBuffer(buffer.position(0)).fill((byte) 0xDB);
     }
@@ -73,12 +67,12 @@ final class OffHeapPool {
 
   /// Leases a buffer indefinitely, or returns null at the limit. If a lease is leaked, its permit
   /// is reclaimed but its buffer is never reused, because views of it may still exist.
-  StorageDriver.@Nullable BorrowedBuffer tryLease() {
+  public @Nullable BorrowedBuffer tryLease() {
     if (!leasePermits.tryAcquire()) {
       return null;
     }
     var lease = new Lease();
-    return new StorageDriver.BorrowedBuffer(lease.buffer, lease::close);
+    return new BorrowedBuffer(lease.buffer, lease::close);
   }
 
   private final class Lease {
