@@ -358,6 +358,18 @@ class EncryptionIT {
             .overrideConfiguration(headers));
   }
 
+  /// The ETag of an SSE-C object is not the MD5 of its body.
+  @Test
+  void contentMd5IsVerifiedWithACustomerKey() {
+    var body = text(SECRET, 100);
+    var headers = new HashMap<>(Mode.SSE_C.write);
+    headers.put("Content-MD5", base64(md5(body)));
+    var upload = new Upload(BUCKET, "digest", Mode.SSE_C);
+
+    upload.put(1, body, headers);
+    assertFails(() -> upload.put(1, new byte[100], headers), 400, "BadDigest");
+  }
+
   @Test
   void everyAccessRequiresTheRightCustomerKey() {
     put(BUCKET, "locked", Mode.SSE_C, text(SECRET, 100));

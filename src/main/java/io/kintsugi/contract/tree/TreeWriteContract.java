@@ -60,6 +60,7 @@ public final class TreeWriteContract {
   /// @param caller whose turn the write takes when it has to wait for memory
   /// @param event the bucket event that the write causes; null for a plain PUT
   /// @param original the file of a tree that the body is a copy of, whose restrictions it keeps
+  /// @param contentMd5 the hex MD5 that the body must have, or null
   public record PutEntry(
       String bucket,
       String key,
@@ -69,7 +70,8 @@ public final class TreeWriteContract {
       StreamOffer body,
       @Nullable String caller,
       @Nullable BucketEventType event,
-      @Nullable CopiedEntry original) {
+      @Nullable CopiedEntry original,
+      @Nullable String contentMd5) {
 
     public PutEntry(
         String bucket,
@@ -80,7 +82,7 @@ public final class TreeWriteContract {
         StreamOffer body,
         @Nullable String caller,
         @Nullable BucketEventType event) {
-      this(bucket, key, sizeBytes, condition, info, body, caller, event, null);
+      this(bucket, key, sizeBytes, condition, info, body, caller, event, null, null);
     }
 
     public BucketEventType eventOrPut() {

@@ -138,7 +138,8 @@ public final class TreeUploadStaging {
                               sink.offer(),
                               caller,
                               BucketEventType.COMPLETE_UPLOAD,
-                              at.original());
+                              at.original(),
+                              null);
                       var stored =
                           env.bus().requestWithBody(sink, TreeWriteContract.PUT_ENTRY, request);
                       new ChecksumCalculator(env, null)

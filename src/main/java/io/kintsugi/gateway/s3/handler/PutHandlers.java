@@ -12,7 +12,6 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.gateway.s3.http.RequestBodyPump;
-import io.kintsugi.gateway.s3.http.RequestBodyVerifier;
 import io.kintsugi.gateway.s3.http.S3Exchange;
 import io.kintsugi.gateway.s3.http.S3RequestContext;
 import io.kintsugi.gateway.s3.protocol.ChecksumHeaders;
@@ -34,6 +33,14 @@ import org.jspecify.annotations.Nullable;
 /// compares Content-MD5 with the ETag, except with SSE-C, whose ETag is that of the ciphertext.
 public final class PutHandlers {
   public static final String VERSION_ID_HEADER = "x-amz-version-id";
+
+  /// Starts the write that receives a request body.
+  public interface WriteRequest {
+    /// Returns the resulting ETag.
+    ///
+    /// @param contentMd5 the hex MD5 that the storage must verify, or null
+    Future<String> send(ByteStreamSink sink, @Nullable String contentMd5);
+  }
 
   private record SinkTarget(ByteStreamSink sink) implements RequestBodyPump.Target {
     @Override
@@ -71,15 +78,10 @@ public final class PutHandlers {
     var encryption = RequestEncryption.forNewObject(context);
     var info = ObjectHeaders.parseInfo(head, size, env.clock().instant());
     var headers = StoredHeaders.withChecksum(info.headers(), checksumForFooters(head));
-    var verifier = newVerifier(context, size, ChecksumHeaders.parseAlgorithm(head));
-    var contentMd5 =
-        encryption == null || encryption.customerKey() == null ? verifier.delegateMd5() : null;
     return store(
             context,
             size,
-            verifier,
-            ChecksumHeaders::forObject,
-            sink ->
+            (sink, contentMd5) ->
                 env.bus()
                     .requestWithBody(
                         sink,
@@ -142,15 +144,12 @@ public final class PutHandlers {
       long size,
       CatalogMultipartContract.Upload upload) {
     var scheme = ChecksumScheme.fromHeaders(upload.info().headers());
-    var verifier = newVerifier(context, size, scheme == null ? null : scheme.algorithm());
-    var customerKey = EncryptionHeaders.customerKey(context.head());
-    var contentMd5 = customerKey == null ? verifier.delegateMd5() : null;
     return store(
             context,
             size,
-            verifier,
+            scheme == null ? null : scheme.algorithm(),
             ObjectChecksum::toHeaders,
-            sink ->
+            (sink, contentMd5) ->
                 env.bus()
                     .requestWithBody(
                         sink,
@@ -162,7 +161,7 @@ public final class PutHandlers {
                             put.number(),
                             size,
                             sink.offer(),
-                            customerKey,
+                            EncryptionHeaders.customerKey(context.head()),
                             context.caller(),
                             contentMd5))
                     .map(stored -> {
@@ -173,44 +172,36 @@ public final class PutHandlers {
   }
 
   /// Streams the request body to storage and sends the response.
-  ///
-  /// @param sendRequest starts the write and returns the resulting ETag
-  public Future<Void> store(
-      S3RequestContext context,
-      long sizeBytes,
-      Function<ByteStreamSink, Future<String>> sendRequest) {
+  public Future<Void> store(S3RequestContext context, long sizeBytes, WriteRequest sendRequest) {
     return store(
         context,
         sizeBytes,
-        newVerifier(context, sizeBytes, ChecksumHeaders.parseAlgorithm(context.head())),
+        ChecksumHeaders.parseAlgorithm(context.head()),
         ChecksumHeaders::forObject,
         sendRequest);
   }
 
   /// @param algorithm the checksum that the body must get, or null for whichever the client sends
-  private static RequestBodyVerifier newVerifier(
-      S3RequestContext context, long sizeBytes, @Nullable ChecksumAlgorithm algorithm) {
+  private Future<Void> store(
+      S3RequestContext context,
+      long sizeBytes,
+      @Nullable ChecksumAlgorithm algorithm,
+      Function<ObjectChecksum, Map<String, String>> toResponseHeaders,
+      WriteRequest sendRequest) {
+    var exchange = context.exchange();
     var verifier = context.newVerifier(sizeBytes, true);
     if (algorithm != null) {
       verifier.requireChecksum(algorithm);
     }
-    return verifier;
-  }
-
-  private Future<Void> store(
-      S3RequestContext context,
-      long sizeBytes,
-      RequestBodyVerifier verifier,
-      Function<ObjectChecksum, Map<String, String>> toResponseHeaders,
-      Function<ByteStreamSink, Future<String>> sendRequest) {
-    var exchange = context.exchange();
+    var contentMd5 =
+        EncryptionHeaders.customerKey(context.head()) == null ? verifier.delegateMd5() : null;
     var sink = env.streams().offer();
     var pump = new RequestBodyPump(exchange, verifier, new SinkTarget(sink));
     exchange.onDisconnect(() -> {
       pump.stop(KintsugiException.cancelled("The client disconnected"));
       abandon(sink);
     });
-    var stored = sendRequest.apply(sink);
+    var stored = sendRequest.send(sink, contentMd5);
     stored.onFailure(cause -> {
       pump.stop(cause);
       if (KintsugiException.from(cause).is(FailureCode.TIMEOUT)) {

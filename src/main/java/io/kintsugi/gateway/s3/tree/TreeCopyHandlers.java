@@ -152,7 +152,8 @@ public final class TreeCopyHandlers {
               condition,
               treeBuckets.contains(copy.source().bucket())
                   ? new CopiedEntry(copy.source().bucket(), copy.source().key())
-                  : null)
+                  : null,
+              null)
           .map(stored -> toResult(stored.entry()));
     }
     var targetInfo = info == null ? opened.info() : info;

@@ -54,7 +54,7 @@ public final class TreeWriteHandlers {
         .store(
             context,
             size,
-            sink ->
+            (sink, contentMd5) ->
                 send(
                         context,
                         sink,
@@ -62,7 +62,8 @@ public final class TreeWriteHandlers {
                         put.key(),
                         info,
                         ReadPreconditions.parseWriteCondition(head),
-                        null)
+                        null,
+                        contentMd5)
                     .map(stored -> stored.entry().etag()))
         .mapEmpty();
   }
@@ -74,7 +75,8 @@ public final class TreeWriteHandlers {
       String key,
       ObjectInfo info,
       WritePrecondition condition,
-      @Nullable CopiedEntry original) {
+      @Nullable CopiedEntry original,
+      @Nullable String contentMd5) {
     return env.bus()
         .requestWithBody(
             sink,
@@ -88,7 +90,8 @@ public final class TreeWriteHandlers {
                 sink.offer(),
                 context.caller(),
                 context.creationEvent(),
-                original));
+                original,
+                contentMd5));
   }
 
   Future<Void> delete(S3RequestContext context, S3Operation.DeleteObject delete) {

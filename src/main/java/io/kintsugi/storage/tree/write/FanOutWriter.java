@@ -234,18 +234,24 @@ final class FanOutWriter implements UploadTarget {
         .withDetails(failed);
   }
 
-  /// Checks the declared size and flushes the replicas. The last write must have completed.
-  Future<Result> finish() {
+  /// Checks the declared size and MD5, and flushes the replicas. The last write must have
+  /// completed.
+  Future<Result> finish(@Nullable String expectedMd5) {
     if (forwardedBytes != sizeBytes) {
       abort(KintsugiException.invalid("The body is shorter than its declared size"));
     }
     if (!isDone()) {
-      seal();
+      var actualMd5 = HexFormat.of().formatHex(md5.digest());
+      if (expectedMd5 == null || expectedMd5.equals(actualMd5)) {
+        seal(actualMd5);
+      } else {
+        abort(UploadReceiver.wrongMd5());
+      }
     }
     return done.future();
   }
 
-  private void seal() {
+  private void seal(String bodyMd5) {
     var sealing = new ArrayList<Future<@Nullable StagedReplica>>();
     for (var staged : List.copyOf(active)) {
       staged.sink().end();
@@ -262,12 +268,7 @@ final class FanOutWriter implements UploadTarget {
         .onSuccess(_ -> {
           if (!isDone()) {
             stallTimer.cancel();
-            done.complete(
-                new Result(
-                    digest.finish(),
-                    HexFormat.of().formatHex(md5.digest()),
-                    List.copyOf(active),
-                    failed));
+            done.complete(new Result(digest.finish(), bodyMd5, List.copyOf(active), failed));
           }
         });
   }

@@ -126,7 +126,7 @@ public final class TreeFileWriter {
     var receiver = new UploadReceiver(env, staging, request.body(), writer, memory);
     return receiver
         .runAfter(stager)
-        .compose(_ -> writer.finish())
+        .compose(_ -> writer.finish(request.contentMd5()))
         .onFailure(cause -> writer.abort(KintsugiException.from(cause)))
         .andThen(_ -> memory.close())
         .compose(upload ->

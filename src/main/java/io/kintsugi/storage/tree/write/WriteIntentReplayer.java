@@ -377,7 +377,7 @@ public final class WriteIntentReplayer {
       return writer
           .open()
           .compose(_ -> reader.transferTo(writer::write))
-          .compose(_ -> writer.finish())
+          .compose(_ -> writer.finish(null))
           .onFailure(cause -> writer.abort(KintsugiException.from(cause)));
     }
   }
