@@ -3,6 +3,10 @@ package io.kintsugi.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import java.util.Locale;
+import io.kintsugi.monitoring.alert.rule.PrometheusRules;
+import io.kintsugi.contract.alert.Comparison;
+import io.kintsugi.contract.alert.AlertRule;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import io.kintsugi.monitoring.metrics.collector.HostMetric;
@@ -151,12 +155,16 @@ class MonitoringFilesIT {
 
   @Test
   void everyRuleIsTestedAndPasses() throws Exception {
-    var tests = FILES.resolve("rules.test.yml");
-    assertThat(YAML.readTree(tests.toFile()).findValuesAsText("alertname"))
+    var tests = YAML.createArrayNode();
+    YAML.readTree(FILES.resolve("rules.test.yml").toFile()).required("tests").forEach(tests::add);
+    for (var rule : new PrometheusRules().rules()) {
+      tests.add(testOf(rule));
+    }
+    assertThat(tests.findValuesAsText("alertname"))
         .containsAll(YAML.readTree(FILES.resolve("rules.yml").toFile()).findValuesAsText("alert"));
     var promtool = new CommandRunner(temp);
     var command = new ArrayList<>(List.of("promtool", "test", "rules"));
-    for (var test : YAML.readTree(tests.toFile()).required("tests")) {
+    for (var test : tests) {
       command.add(writeWithOwnRules(test, "test-" + command.size()).toString());
     }
     promtool.runChecked(command.toArray(String[]::new));
@@ -181,13 +189,44 @@ class MonitoringFilesIT {
     return file;
   }
 
-  @Test
-  void rulesWatchEveryMetricOfTheBuiltInRules() throws Exception {
-    var builtIn = Files.readString(Path.of("src/main/resources/alert-rules.toml"));
-    // KintsugiCatalogUnavailable takes the place of database_up, which is not exported.
-    assertThat(matches("(?m)^metric = \"(?!database_up)(\\w+)", builtIn))
-        .isNotEmpty()
-        .isSubsetOf(matches("kintsugi_(\\w+)", expressions("rules.yml").toString()));
+  /// One of two nodes reports a value past the threshold from the second minute on. The alert must
+  /// wait as long as the built-in one, fire with its severity, and resolve.
+  private static JsonNode testOf(AlertRule rule) throws Exception {
+    var labels = new StringBuilder("job=\"kintsugi\"");
+    for (var name : PrometheusRules.labels(rule)) {
+      labels.append(",%s=\"%s\"".formatted(name, rule.selector().labels().getOrDefault(name, "x")));
+    }
+    double breach = rule.threshold() + (rule.comparison() == Comparison.ABOVE ? 0.01 : -0.01);
+    long wait = Math.ceilDiv(rule.forMillis(), 60_000);
+    var test =
+        """
+        interval: 1m
+        input_series:
+          - {series: 'kintsugi_%1$s{%2$s,instance="a"}', values: %3$f %4$fx%5$d %3$f}
+          - {series: 'kintsugi_%1$s{%2$s,instance="b"}', values: %3$f %3$fx%5$d %3$f}
+        alert_rule_test:
+          - {alertname: %6$s, eval_time: %5$dm}
+          - {alertname: %6$s, eval_time: %9$dm}
+        promql_expr_test:
+          - expr: ALERTS
+            eval_time: %8$dm
+            exp_samples:
+              - labels: 'ALERTS{%2$s,alertname="%6$s",alertstate="firing",severity="%7$s"}'
+                value: 1
+        """;
+    return YAML.readTree(
+        String.format(
+            Locale.ROOT,
+            test,
+            rule.selector().metric(),
+            labels,
+            rule.threshold(),
+            breach,
+            wait,
+            PrometheusRules.alertName(rule),
+            rule.severity().label(),
+            wait + 1,
+            wait + 2));
   }
 
   @Test
@@ -210,8 +249,7 @@ class MonitoringFilesIT {
     expressions.addAll(expressions("grafana-dashboard.json"));
     assertThat(expressions).hasSizeGreaterThan(30);
     // An embedded database has no replication; DatabaseReplicationIT covers these.
-    expressions.removeIf(
-        expression -> expression.matches("kintsugi_database_(commits|standbys).*"));
+    expressions.removeIf(Pattern.compile("kintsugi_database_(commits|standbys)").asPredicate());
     // This node has no forecast, sweep, rebuild, certificate or cluster.
     expressions.removeIf(
         Pattern.compile("full_in|abandoned|rebuild_age|certificate_|machine_loss").asPredicate());
