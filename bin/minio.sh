@@ -289,6 +289,7 @@ check_volume() {
   found=$(compgen -G "$1/.minio.sys" || compgen -G "$1/*/.minio.sys") || true
   for directory in "$1"/*/; do
     name=${directory%/} name=${name##*/}
+    # This runs before Java does, so BucketNamesTest compares the pattern with that of BucketNames.
     [[ $name =~ ^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$ && ${certs:+$(realpath -- "$certs")}/ != "$directory"* ]] || continue
     found=${found:-$(find "$directory" ! -type d ! -name '.*' -print -quit 2>&1 || true)}
     buckets+=,$name

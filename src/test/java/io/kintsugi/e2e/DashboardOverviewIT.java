@@ -62,7 +62,6 @@ class DashboardOverviewIT extends DashboardFixture {
           i.health.error = new Error('No answer') | unknown | Empty
           i.health = {} | unknown | Empty
           delete d.health.components | unknown | Empty
-          delete d.health.safety | unknown | Empty
           d.status.subsystems.heal.status = 'Stopped' | safe | Stopped
           d.healPolicy.auto_heal_enabled = false | safe | Off
           outage('down') | safe | Waiting

@@ -494,7 +494,7 @@ public final class InMemoryCatalog {
         .forEach(
             row -> partitions.add(StoragePaths.partition(WriteId.parse(row.segment().writeId()))));
     long bytes = rows.values().stream().mapToLong(row -> row.segment().sizeBytes()).sum();
-    return new PartitionList(List.copyOf(partitions), rows.size() + extraObjects, bytes, null);
+    return new PartitionList(List.copyOf(partitions), rows.size() + extraObjects, bytes, bytes);
   }
 
   private ShardRows listShards(ListShards request) {

@@ -40,16 +40,8 @@ public final class OlderStore {
   public static Path writeOrigin(Path root) throws IOException {
     write(root, OriginMarker.FILE_NAME, MARKER);
     write(root, "kintsugi-write-test", "");
-    var membership = encodeMembership();
-    ByteBuffer.wrap(membership).putShort(8, (short) 1);
-    Files.write(write(root, JournalFileName.MEMBERSHIP_PATH, ""), membership);
-    Files.write(write(root, "objects/abc/shard", ""), HexFormat.of().parseHex(SHARD_HEADER));
-    return root;
-  }
-
-  /// Writes an origin of format 2 that has nothing left but its pool membership.
-  public static Path writeUnmarkedFormat2Origin(Path root) throws IOException {
     Files.write(write(root, JournalFileName.MEMBERSHIP_PATH, ""), inFormat2(encodeMembership()));
+    Files.write(write(root, "objects/abc/shard", ""), HexFormat.of().parseHex(SHARD_HEADER));
     return root;
   }
 
@@ -60,7 +52,7 @@ public final class OlderStore {
   }
 
   /// Returns a copy of a journal record with format 2 and a correct checksum.
-  public static byte[] inFormat2(byte[] record) {
+  private static byte[] inFormat2(byte[] record) {
     var copy = ByteBuffer.wrap(record.clone()).put(8, (byte) 2);
     int checksumOffset = record.length - JournalRecord.TRAILER_BYTES;
     var checksum = new CRC32C();

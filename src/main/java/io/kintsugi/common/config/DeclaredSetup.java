@@ -9,6 +9,7 @@ import io.kintsugi.contract.access.IdentityContract.DeclaredKey;
 import io.kintsugi.contract.access.IdentityContract.DeclaredUser;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.model.bucket.BucketNames;
 import io.vertx.core.json.JsonObject;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -171,9 +172,9 @@ public record DeclaredSetup(
         String anonymous) {
       var name = requireNonNullElse(declared, "");
       require(
-          AccessSyntax.isBucketName(name),
+          BucketNames.isWellFormed(name),
           setting,
-          "must be 3 to 63 lower-case letters, digits, dots or hyphens, not '" + name + "'");
+          "must be " + BucketNames.RULE + ", not '" + name + "'");
       var bucket = new DeclaredBucket(name, versioning, seconds, anonymous);
       buckets.merge(name, bucket, DeclaredBucket::merge);
     }

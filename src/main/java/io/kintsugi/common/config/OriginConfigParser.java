@@ -51,9 +51,9 @@ final class OriginConfigParser {
     if (id == null) {
       throw new StartupException("[[origins]]: an entry has no id");
     }
-    if (!id.matches("[a-z0-9][a-z0-9-]{0,62}")) {
+    if (!OriginDefinition.isValidId(id)) {
       throw new StartupException(
-          "[[origins]]: id must be 1 to 63 characters from a-z, 0-9 and -, not " + id);
+          "[[origins]]: id must be " + OriginDefinition.ID_RULE + ", not " + id);
     }
     var errorPrefix = "[[origins]] " + id + ": ";
     var kindName = Objects.requireNonNullElse(table.kind, "local");

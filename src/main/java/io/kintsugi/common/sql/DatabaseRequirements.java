@@ -84,7 +84,6 @@ public final class DatabaseRequirements {
 
   private static DatabaseRequirements inspect(PgConnectionConfig address, int nodes) {
     try (var connection = address.connect(READ_TIMEOUT_SECONDS)) {
-      SchemaMigrator.requireCurrentFormat(address, connection);
       var requirements = new DatabaseRequirements(address, connection);
       requirements.checkServer();
       requirements.checkPrivileges();
@@ -95,8 +94,7 @@ public final class DatabaseRequirements {
     }
   }
 
-  /// Returns the errors and warnings for a cluster of this many nodes. Fails with UNREACHABLE or
-  /// OLDER_FORMAT.
+  /// Returns the errors and warnings for a cluster of this many nodes. Fails with UNREACHABLE.
   static List<CheckFinding> check(PgConnectionConfig address, int nodes) {
     return inspect(address, nodes).findings;
   }

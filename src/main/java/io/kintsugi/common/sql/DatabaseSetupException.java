@@ -42,7 +42,7 @@ public final class DatabaseSetupException extends RuntimeException {
     MIGRATION_FAILED,
     /// The schema is more than one release ahead of this build.
     SCHEMA_TOO_NEW,
-    /// The data directory, the database or the disks were written by a development build.
+    /// The data directory or the disks have a format that is no longer read.
     OLDER_FORMAT,
     /// The data directory or the disks have a store format that this build does not know yet.
     NEWER_FORMAT,

@@ -2,8 +2,6 @@ package io.kintsugi.common.sql;
 
 import io.kintsugi.common.sql.DatabaseSetupException.Code;
 import io.kintsugi.core.diagnostics.CrashPoint;
-import io.kintsugi.core.format.FormatMismatch;
-import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.time.Duration;
@@ -34,19 +32,6 @@ public final class SchemaMigrator {
 
   private static final Duration LOCK_RETRY_DELAY = Duration.ofSeconds(3);
 
-  private static final String FIND_READABLE_HISTORY =
-      "SELECT WHERE has_table_privilege(to_regclass('flyway_schema_history'), 'SELECT')";
-
-  /// Format 1 shows in the name of the first migration, and format 2 in a missing column.
-  private static final String FIND_OLDER_FORMAT =
-      """
-      SELECT 1 FROM flyway_schema_history WHERE version = '1' AND description = 'catalog'
-      UNION ALL
-      SELECT 2 FROM pg_attribute WHERE attrelid = to_regclass('database_identity')
-      HAVING NOT bool_or(attname = 'store_format')
-      ORDER BY 1
-      """;
-
   private SchemaMigrator() {}
 
   /// Loads the JDBC driver and Flyway's plugins, which needs no database.
@@ -56,14 +41,8 @@ public final class SchemaMigrator {
   }
 
   /// Applies pending migrations and returns their count. Concurrent nodes are serialized by
-  /// Flyway's lock. Fails with UNREACHABLE, OLDER_FORMAT, MIGRATION_FAILED or SCHEMA_TOO_NEW.
+  /// Flyway's lock. Fails with UNREACHABLE, MIGRATION_FAILED or SCHEMA_TOO_NEW.
   public static int migrate(PgConnectionConfig address) {
-    try (var connection = address.connect()) {
-      requireCurrentFormat(address, connection);
-    } catch (SQLException failure) {
-      // Flyway retries the connection, and reports what is wrong.
-      LOG.debug("Migration history not read database={}", address, failure);
-    }
     int applied = migrate(address, LOCATION);
     requireSupportedLevel(address);
     attachJournaledTables(address);
@@ -72,20 +51,6 @@ public final class SchemaMigrator {
 
   static int migrate(PgConnectionConfig address, String location) {
     return migrate(address, flyway(address, location));
-  }
-
-  /// Fails with OLDER_FORMAT if a development build has created the schema. Only reads.
-  static void requireCurrentFormat(PgConnectionConfig address, Connection connection)
-      throws SQLException {
-    try (var statement = connection.createStatement()) {
-      if (statement.executeQuery(FIND_READABLE_HISTORY).next()) {
-        var older = statement.executeQuery(FIND_OLDER_FORMAT);
-        if (older.next()) {
-          throw DatabaseSetupException.of(
-              "The database " + address, new FormatMismatch(older.getInt(1)));
-        }
-      }
-    }
   }
 
   /// The schema of the next release is still usable, which lets a node restart or roll back during

@@ -413,9 +413,9 @@ public final class AccessContract {
   /// Revokes a credential.
   ///
   /// @param keepsLogin true to fail with CONFLICT if the user's password would end with it
-  public record RemoveCredential(CredentialKind kind, String id, @Nullable Boolean keepsLogin) {
+  public record RemoveCredential(CredentialKind kind, String id, boolean keepsLogin) {
     public RemoveCredential(CredentialKind kind, String id) {
-      this(kind, id, null);
+      this(kind, id, false);
     }
   }
 

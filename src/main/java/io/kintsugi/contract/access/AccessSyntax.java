@@ -1,5 +1,6 @@
 package io.kintsugi.contract.access;
 
+import io.kintsugi.contract.model.bucket.BucketNames;
 import java.util.Locale;
 import java.util.Set;
 import java.util.regex.Pattern;
@@ -22,8 +23,6 @@ public final class AccessSyntax {
 
   private static final Pattern USER_NAME = Pattern.compile(Principal.USER_NAME_SYNTAX);
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9_][A-Za-z0-9._@+=-]{0,127}");
-  private static final Pattern BUCKET_NAME = Pattern.compile("[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]");
-  private static final Pattern BUCKET_PREFIX = Pattern.compile("[a-z0-9][a-z0-9.-]{0,61}\\*");
   private static final Pattern CREDENTIAL_ID = Pattern.compile("[A-Za-z0-9_][A-Za-z0-9._@+~-]*");
   private static final Pattern SECRET_KEY = Pattern.compile("[^\\p{Cc}\\p{Cs}]{8,128}");
   private static final int MIN_ACCESS_KEY_LENGTH = 3;
@@ -68,14 +67,10 @@ public final class AccessSyntax {
     return SECRET_KEY.matcher(secret).matches();
   }
 
-  public static boolean isBucketName(String name) {
-    return BUCKET_NAME.matcher(name).matches();
-  }
-
   public static boolean isGrantTarget(String bucket) {
     return bucket.equals(Principal.ALL_BUCKETS)
         || bucket.equals(Principal.BLOCK_STORE)
-        || isBucketName(bucket)
-        || BUCKET_PREFIX.matcher(bucket).matches();
+        || BucketNames.isWellFormed(bucket)
+        || BucketNames.isPrefixPattern(bucket);
   }
 }

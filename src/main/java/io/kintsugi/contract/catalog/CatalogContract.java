@@ -158,9 +158,9 @@ public final class CatalogContract {
   public record BucketDeletion(long seq, Instant at) {}
 
   /// Selects a bucket by name or, if `byLabel` is true, also a deleted one by its label.
-  public record GetBucket(String name, @Nullable Boolean byLabel) {
+  public record GetBucket(String name, boolean byLabel) {
     public GetBucket(String name) {
-      this(name, null);
+      this(name, false);
     }
   }
 

@@ -257,10 +257,7 @@ public final class CatalogGcContract {
   /// @param graceMillis how long deleted data is retained
   /// @param purgeSoon whether versions are retained for less than a day
   public record GarbageStats(
-      List<OriginGarbageStats> origins,
-      long deadSegments,
-      long graceMillis,
-      @Nullable Boolean purgeSoon) {
+      List<OriginGarbageStats> origins, long deadSegments, long graceMillis, boolean purgeSoon) {
     public GarbageStats {
       origins = List.copyOf(origins);
     }

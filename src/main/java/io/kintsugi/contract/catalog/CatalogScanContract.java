@@ -105,16 +105,11 @@ public final class CatalogScanContract {
   /// @param partitions three hex digits each, ascending
   /// @param objects live versions in the entire store; an estimate above 200,000
   /// @param bytes the stored size of all shards, estimated likewise
-  /// @param logicalBytes the size without parity; null from a node of the previous release
+  /// @param logicalBytes the size without parity, against which a full scan measures its progress
   public record PartitionList(
-      List<String> partitions, long objects, long bytes, @Nullable Long logicalBytes) {
+      List<String> partitions, long objects, long bytes, long logicalBytes) {
     public PartitionList {
       partitions = List.copyOf(partitions);
-    }
-
-    /// Returns the total against which a full scan measures its progress.
-    public long scopeBytes() {
-      return logicalBytes == null ? bytes : logicalBytes;
     }
   }
 

@@ -1,8 +1,8 @@
 package io.kintsugi.contract.importer;
 
-import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.bucket.BucketNames;
 import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Duration;
@@ -237,6 +237,6 @@ public final class SiteFeedContract {
 
   /// An empty scope stands for all buckets but the internal ones.
   public static boolean isInScope(Collection<String> scope, String bucket) {
-    return AccessSyntax.isBucketName(bucket) && (scope.isEmpty() || scope.contains(bucket));
+    return BucketNames.isWellFormed(bucket) && (scope.isEmpty() || scope.contains(bucket));
   }
 }

@@ -133,7 +133,7 @@ public final class ScanContract {
       ScanState status,
       long estimatedMillis,
       long estimatedObjects,
-      @Nullable Boolean measured) {}
+      boolean measured) {}
 
   public record ScanId(String scanId) {}
 

@@ -547,7 +547,6 @@ public final class OriginContract {
   /// it is not writable. A failed write leaves at most an orphan file.
   ///
   /// @param name `objects/<partition>/<write id>.<index>.<attempt id>`
-  /// @param ioClass null for that of clients
   /// @param flushGroup the writes in progress that have the same value wait for each other and are
   ///   flushed once; null for none
   public record WriteShard(
@@ -555,18 +554,15 @@ public final class OriginContract {
       String incarnation,
       long sizeBytes,
       StreamOffer body,
-      @Nullable IoClass ioClass,
+      IoClass ioClass,
       @Nullable String flushGroup) {}
 
   public record ShardWritten(long sizeBytes) {}
 
   /// A batch of small shards, at most 4 MiB in total.
-  ///
-  /// @param ioClass null for that of clients
-  public record WriteRecords(
-      String incarnation, List<ShardRecord> records, @Nullable IoClass ioClass) {
+  public record WriteRecords(String incarnation, List<ShardRecord> records, IoClass ioClass) {
     public WriteRecords(String incarnation, List<ShardRecord> records) {
-      this(incarnation, records, null);
+      this(incarnation, records, IoClass.CLIENT);
     }
 
     public WriteRecords {
@@ -596,10 +592,7 @@ public final class OriginContract {
       @Nullable String failureMessage) {}
 
   /// The pack locations to read, at most 4 MiB in total.
-  ///
-  /// @param ioClass null for that of clients
-  public record ReadRecords(
-      String incarnation, List<PackLocation> locations, @Nullable IoClass ioClass) {
+  public record ReadRecords(String incarnation, List<PackLocation> locations, IoClass ioClass) {
 
     public ReadRecords {
       locations = List.copyOf(locations);
@@ -624,7 +617,6 @@ public final class OriginContract {
   /// @param uncached whether to bypass the page cache and use larger reads, for data that is read
   ///   once
   /// @param lastResort whether to bypass the circuit breaker because there is no other source
-  /// @param ioClass null for that of clients
   public record ReadShard(
       String name,
       String incarnation,
@@ -634,7 +626,7 @@ public final class OriginContract {
       @Nullable PackLocation packLocation,
       boolean uncached,
       boolean lastResort,
-      @Nullable IoClass ioClass) {}
+      IoClass ioClass) {}
 
   public record ShardOpened(long sizeBytes) {}
 
@@ -688,7 +680,7 @@ public final class OriginContract {
   /// @param packLocation null for a standalone file
   /// @param throttled whether reads are slowed down while clients are busy
   /// @param scanTaskId the scan task whose bandwidth limit applies, or null for none
-  /// @param ioClass null for that of scans if there is a scan task, and otherwise of clients
+  /// @param ioClass applies unless there is a scan task, which has its own stream
   public record VerifyShard(
       String name,
       String incarnation,
@@ -696,7 +688,7 @@ public final class OriginContract {
       @Nullable PackLocation packLocation,
       boolean throttled,
       @Nullable Long scanTaskId,
-      @Nullable IoClass ioClass) {
+      IoClass ioClass) {
     public VerifyShard(
         String name,
         String incarnation,
@@ -704,7 +696,14 @@ public final class OriginContract {
         @Nullable PackLocation packLocation,
         boolean throttled,
         @Nullable Long scanTaskId) {
-      this(name, incarnation, depth, packLocation, throttled, scanTaskId, null);
+      this(
+          name,
+          incarnation,
+          depth,
+          packLocation,
+          throttled,
+          scanTaskId,
+          scanTaskId == null ? IoClass.CLIENT : IoClass.SCAN);
     }
 
     public VerifyShard(

@@ -37,12 +37,19 @@ public record OriginDefinition(
     @Nullable TrafficLimits limits) {
   public static final int DEFAULT_PRIORITY = 100;
 
+  /// Describes a [valid id][#isValidId] in an error message.
+  public static final String ID_RULE = "1 to 63 characters from a-z, 0-9 and -";
+
   /// Leaves space for markers, the journal and heals.
   public static final long DEFAULT_RESERVE_BYTES = 64L << 20;
 
   public OriginDefinition {
     settings = Map.copyOf(settings);
     limits = TrafficLimits.DEFAULT.equals(limits) ? null : limits;
+  }
+
+  public static boolean isValidId(String id) {
+    return id.matches("[a-z0-9][a-z0-9-]{0,62}");
   }
 
   public TrafficLimits limitsOrDefault() {

@@ -58,9 +58,8 @@ public final class OriginGcContract {
   /// @param names the original paths, `objects/...` or `packs/...`
   /// @param quarantined whether a removal applies to the quarantined file instead of the original
   ///   path
-  /// @param ioClass null for that of clients
   public record PathBatch(
-      String incarnation, List<String> names, boolean quarantined, @Nullable IoClass ioClass) {
+      String incarnation, List<String> names, boolean quarantined, IoClass ioClass) {
     public PathBatch {
       names = List.copyOf(names);
     }
@@ -83,10 +82,8 @@ public final class OriginGcContract {
       String name, boolean done, boolean found, long sizeBytes, @Nullable String failure) {}
 
   /// The records to copy from `pack`, ordered by offset and at most 4 MiB in total.
-  ///
-  /// @param ioClass null for that of clients
   public record CopyRecords(
-      String incarnation, String pack, List<RecordCopy> records, @Nullable IoClass ioClass) {
+      String incarnation, String pack, List<RecordCopy> records, IoClass ioClass) {
     public CopyRecords {
       records = List.copyOf(records);
     }

@@ -56,9 +56,9 @@ public final class OriginJournalContract {
   /// @param modified null if unknown
   public record JournalFile(String name, long sizeBytes, @Nullable Instant modified) {}
 
-  /// Reads at most the size of the largest record. Without an `ioClass`, it is not delayed. A
-  /// background read that a local disk cannot serve fails with CORRUPT.
-  public record ReadJournal(String name, long offset, int lengthBytes, @Nullable IoClass ioClass) {}
+  /// Reads at most the size of the largest record. A background read that a local disk cannot serve
+  /// fails with CORRUPT.
+  public record ReadJournal(String name, long offset, int lengthBytes, IoClass ioClass) {}
 
   /// The data read. A short result indicates the end of the file.
   public record JournalBytes(InlineBytes bytes) {}

@@ -1,11 +1,5 @@
 package io.kintsugi.core.format;
 
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.LinkOption;
-import java.nio.file.Path;
-import java.util.Optional;
-
 /// Explains why stored data in a format that this build cannot read is refused.
 ///
 /// One number describes a store as a whole. It is in the marker of each origin, in the data
@@ -21,28 +15,12 @@ public record FormatMismatch(int found) {
   /// The format of the builds up to 1.0.0-rc.1, which did not state it everywhere.
   public static final FormatMismatch OLDER = new FormatMismatch(1);
 
-  private static final int MAX_MEMBERSHIP_BYTES = 256 * 1024;
-
   public FormatMismatch {
     FormatStrings.require(!isReadable(found), "A readable format is not a mismatch");
   }
 
   public static boolean isReadable(long format) {
     return format >= OLDEST_READABLE && format <= CURRENT;
-  }
-
-  /// Recognizes a local origin of a development build even if it has lost its marker. Blocks.
-  public static Optional<FormatMismatch> findOlderJournal(Path root) {
-    var file = root.resolve(JournalFileName.MEMBERSHIP_PATH);
-    // Opening a named pipe would block for good.
-    if (!Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)) {
-      return Optional.empty();
-    }
-    try (var in = Files.newInputStream(file)) {
-      return JournalRecord.findOlderFormat(in.readNBytes(MAX_MEMBERSHIP_BYTES));
-    } catch (IOException _) {
-      return Optional.empty();
-    }
   }
 
   public boolean isOlder() {

@@ -5,7 +5,6 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.util.Arrays;
-import java.util.Optional;
 import java.util.zip.DataFormatException;
 import java.util.zip.Deflater;
 import java.util.zip.Inflater;
@@ -198,22 +197,6 @@ public record JournalRecord(
       return new Decoded.Corrupt("checksum mismatch");
     }
     return authenticate(source, offset, bytes, header, keys, maxBytes);
-  }
-
-  /// Returns the format of a file that begins with a record of a development build. One damaged
-  /// byte is not mistaken for that: format 1 has a zero in place of the format and a number after
-  /// it, and a later format needs a correct checksum.
-  public static Optional<FormatMismatch> findOlderFormat(byte[] file) {
-    if (file.length < HEADER_BYTES || ByteBuffer.wrap(file).getLong() != MAGIC) {
-      return Optional.empty();
-    }
-    int format = Byte.toUnsignedInt(file[FORMAT_OFFSET]);
-    if (format == 0 && file[FORMAT_OFFSET + 1] != 0) {
-      return Optional.of(FormatMismatch.OLDER);
-    }
-    return format < FORMAT && decodeUnauthenticated(file, 0, file.length) instanceof Decoded.Unknown
-        ? Optional.of(new FormatMismatch(format))
-        : Optional.empty();
   }
 
   /// Returns the id of the key that signed the record at the start of the buffer.

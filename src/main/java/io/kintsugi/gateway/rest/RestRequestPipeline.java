@@ -5,8 +5,8 @@ import static io.kintsugi.gateway.rest.support.RestRequest.MONITORED_KEY;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.common.job.CounterBatcher;
-import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.metrics.MetricsContract.BucketTraffic;
+import io.kintsugi.contract.model.bucket.BucketNames;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -168,7 +168,7 @@ final class RestRequestPipeline {
     int status = response.headWritten() || routine ? response.getStatusCode() : CLIENT_CLOSED;
     traceOf(context).end(status, routine);
     if (context.get(RestRequest.ACCESS_KEY) instanceof LoadedBucket(var access, _)
-        && AccessSyntax.isBucketName(access.bucket())) {
+        && BucketNames.isWellFormed(access.bucket())) {
       long sentBytes = response.bytesWritten();
       traffic.add(access.bucket(), BucketTraffic.ofRequest(status, request.bytesRead(), sentBytes));
     }

@@ -309,7 +309,7 @@ final class GarbageCollector {
       GarbageStats garbage, Map<String, OriginState> origins, RunGc options) {
     garbageWaiting =
         garbage.deadSegments() > 0
-            || Boolean.TRUE.equals(garbage.purgeSoon())
+            || garbage.purgeSoon()
             || garbage.origins().stream().anyMatch(stats -> stats.garbageShards() > 0);
     var originIds = new HashSet<String>();
     garbage.origins().forEach(stats -> originIds.add(stats.originId()));

@@ -196,7 +196,7 @@ final class AutoScanScheduler {
     replacementScanDue |= rolling && replacementScanUnfinished;
     return rolling
         ? coordinator.createScan(ScanSpec.rollingScan(ScanMode.QUICK), due.priority(), 0, 0)
-        : coordinator.createScan(due.spec(), due.priority(), units.objects(), units.scopeBytes());
+        : coordinator.createScan(due.spec(), due.priority(), units.objects(), units.logicalBytes());
   }
 
   private void startScan(AutoScanPolicy.DueScan due, ScanPolicy policy) {

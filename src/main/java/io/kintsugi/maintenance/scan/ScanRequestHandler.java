@@ -202,7 +202,7 @@ final class ScanRequestHandler {
         spec.buckets().isEmpty()
             ? env.bus()
                 .request(CatalogScanContract.LIST_PARTITIONS, new ListPartitions())
-                .map(units -> new ScopeSize(units.objects(), units.scopeBytes()))
+                .map(units -> new ScopeSize(units.objects(), units.logicalBytes()))
             : env.bus()
                 .request(CatalogContract.GET_DURABILITY, new GetDurability())
                 .map(durability -> {

@@ -101,7 +101,7 @@ final class KeyWriter {
     return lineage
         .isLoginKey(tx, old)
         .compose(login -> {
-          if (login && Boolean.TRUE.equals(request.keepsLogin())) {
+          if (login && request.keepsLogin()) {
             throw KintsugiException.conflict(
                 "Cannot revoke this key: your sign-in would end with it. Ask an administrator to replace its secret.");
           }

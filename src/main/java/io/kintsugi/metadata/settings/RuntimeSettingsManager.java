@@ -168,7 +168,7 @@ final class RuntimeSettingsManager {
       var current = policies();
       requireVersion("scan", change.expectedVersion(), current.scan().version());
       var scan = RuntimeSettingsValidator.applyChange(current.scan(), change);
-      new RuntimeSettingsValidator().validate(scan).throwIfInvalid();
+      new RuntimeSettingsValidator().validate(scan, current.scan()).throwIfInvalid();
       scan.maxVerificationAgeMillis().keySet().stream()
           .filter(bucket -> !current.scan().maxVerificationAgeMillis().containsKey(bucket))
           .forEach(this::requireBucket);
@@ -210,7 +210,7 @@ final class RuntimeSettingsManager {
       var system =
           RuntimeSettingsValidator.applyStart(current.system(), start, env.clock().instant());
       var validator = new RuntimeSettingsValidator();
-      validator.validate(scan).validate(heal).validate(system).throwIfInvalid();
+      validator.validate(scan, current.scan()).validate(heal).validate(system).throwIfInvalid();
       if (!scan.equals(current.scan())) {
         save("scan", StoredPolicyCodec.encode(scan), current.scan().version());
       }

@@ -9,6 +9,7 @@ import io.kintsugi.contract.metadata.RuntimeSettingsContract.Policies;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ScanPolicy;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.StartSystem;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.SystemState;
+import io.kintsugi.contract.model.bucket.BucketNames;
 import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.model.scan.ScanMode;
 import io.kintsugi.contract.model.scan.ScanWindows;
@@ -41,7 +42,6 @@ final class RuntimeSettingsValidator {
   private static final int MAX_THROTTLE_MBPS = 1_000_000;
   private static final int MAX_QUEUE_SIZE = 10_000_000;
   private static final int MAX_PRIORITY_BUCKETS = 1_000;
-  private static final String BUCKET_NAME = "\\.?[a-z0-9][a-z0-9.-]{1,62}";
 
   private final Map<String, String> problemsByField = new TreeMap<>();
   private @Nullable String firstProblem;
@@ -173,7 +173,8 @@ final class RuntimeSettingsValidator {
         old.maxConcurrentOperations());
   }
 
-  RuntimeSettingsValidator validate(ScanPolicy policy) {
+  /// A bucket name that the previous policy has is accepted, so that it blocks no other change.
+  RuntimeSettingsValidator validate(ScanPolicy policy, ScanPolicy previous) {
     long intervalMillis = policy.defaultScanIntervalMillis();
     check(
         intervalMillis >= MIN_INTERVAL_MILLIS && intervalMillis <= MAX_INTERVAL_MILLIS,
@@ -194,7 +195,11 @@ final class RuntimeSettingsValidator {
         "must have at most " + MAX_PRIORITY_BUCKETS + " names");
     for (var bucket : buckets) {
       check(
-          bucket.matches(BUCKET_NAME), "priority_buckets", "'" + bucket + "' is not a bucket name");
+          BucketNames.isWellFormed(bucket)
+              || BucketNames.isSystem(bucket)
+              || previous.priorityBuckets().contains(bucket),
+          "priority_buckets",
+          "'" + bucket + "' is not a bucket name");
     }
     check(
         policy.scanWindows().size() <= MAX_WINDOWS,

@@ -15,7 +15,6 @@ import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.VertxMessageBus;
-import io.kintsugi.core.format.FormatMismatch;
 import io.kintsugi.core.format.OriginMarker;
 import io.kintsugi.core.format.OriginMarker.Decoded;
 import io.kintsugi.core.format.SealedKeyRing;
@@ -152,10 +151,6 @@ public final class StoreGuard {
   }
 
   private static Optional<Decoded> readMarker(Path disk) {
-    var older = FormatMismatch.findOlderJournal(disk);
-    if (older.isPresent()) {
-      return older.map(Decoded.OtherFormat::new);
-    }
     try (var in = Files.newInputStream(disk.resolve(OriginMarker.FILE_NAME))) {
       return Optional.of(
           OriginMarker.decodeUnauthenticated(in.readNBytes(OriginMarker.MAX_BYTES + 1)));

@@ -179,10 +179,6 @@ final class OriginSet {
   }
 
   private @Nullable OriginMarker readMarker(Path root) {
-    var older = FormatMismatch.findOlderJournal(root);
-    if (older.isPresent()) {
-      throw refuse(root, older.get());
-    }
     var problem = "it is damaged";
     try {
       var bytes =

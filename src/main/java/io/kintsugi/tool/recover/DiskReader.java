@@ -60,10 +60,6 @@ final class DiskReader {
   }
 
   static Content read(Path root, KeyRing keys) {
-    var older = FormatMismatch.findOlderJournal(root);
-    if (older.isPresent()) {
-      return unusable(older.get());
-    }
     try {
       var bytes = readSmall(root, OriginMarker.FILE_NAME, OriginMarker.MAX_BYTES + 1);
       return switch (OriginMarker.decodeAnyCluster(bytes, keys)) {

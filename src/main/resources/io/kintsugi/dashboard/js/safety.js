@@ -82,7 +82,7 @@ export function currentVerdict({ connected, health }) {
   if (!connected) return unknown('The connection to the node is lost.');
   if (health.error) return unknown(health.error.message);
   if (!health.data) return unknown('', 'Checking your data…');
-  return health.data.safety ?? unknown('The node that answered runs an earlier version.');
+  return health.data.safety;
 }
 
 /** Describes the heal queue as a `value` and a `detail`. It is "Empty" only if nothing is waiting to be rebuilt. */

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.core.format.JournalRecord.Decoded;
 import io.kintsugi.core.format.JournalRecord.Kind;
-import io.kintsugi.testing.OlderStore;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.Random;
@@ -54,19 +53,6 @@ class JournalRecordTest {
     fields.putInt(checksumOffset, (int) checksum.getValue());
     assertThat(JournalRecord.decodeUnauthenticated(bytes, 0, bytes.length))
         .isEqualTo(new Decoded.Corrupt("invalid compressed body"));
-  }
-
-  @Test
-  void oneDamagedByteIsNotTakenForTheOlderFormat() {
-    var bytes = RECORD.encode(KEY);
-    bytes[8] = 2;
-    assertThat(JournalRecord.findOlderFormat(bytes)).isEmpty();
-    assertThat(JournalRecord.findOlderFormat(OlderStore.inFormat2(bytes)))
-        .contains(new FormatMismatch(2));
-    bytes[8] = 0;
-    assertThat(JournalRecord.findOlderFormat(bytes)).isEmpty();
-    bytes[9] = 1;
-    assertThat(JournalRecord.findOlderFormat(bytes)).contains(FormatMismatch.OLDER);
   }
 
   @Test

@@ -180,7 +180,7 @@ class CatalogScanIT {
     var partitions = catalog.call(LIST_PARTITIONS, new ListPartitions());
     assertThat(partitions.objects()).isEqualTo(30);
     assertThat(partitions.bytes()).isEqualTo(30 * 3 * 5100L);
-    assertThat(partitions.scopeBytes()).as("progress is counted without parity").isEqualTo(3_000);
+    assertThat(partitions.logicalBytes()).as("progress is counted without parity").isEqualTo(3_000);
     assertThat(partitions.partitions()).isSorted().isNotEmpty();
     var listed = new ArrayList<SegmentRow>();
     for (var partition : partitions.partitions()) {

@@ -37,7 +37,6 @@ class OlderOriginTest {
     TRUNCATED_MARKER,
     EMPTY_MARKER,
     ONLY_JOURNAL,
-    ONLY_FORMAT_2_JOURNAL,
     ONLY_SHARDS
   }
 
@@ -60,7 +59,6 @@ class OlderOriginTest {
     "TRUNCATED_MARKER, OTHER_FORMAT, kintsugi import",
     "EMPTY_MARKER,     UNREADABLE,   marker cannot be read",
     "ONLY_JOURNAL,     FOREIGN,      kintsugi import",
-    "ONLY_FORMAT_2_JOURNAL, FOREIGN, kintsugi import",
     "ONLY_SHARDS,      FOREIGN,      kintsugi import"
   })
   void isNeitherAddedNorTakenAsReplacement(Remains remains, MarkerState state, String reason)
@@ -105,11 +103,6 @@ class OlderOriginTest {
       case ONLY_JOURNAL -> {
         Files.delete(marker);
         Files.delete(root.resolve("objects/abc/shard"));
-      }
-      case ONLY_FORMAT_2_JOURNAL -> {
-        Files.delete(marker);
-        Files.delete(root.resolve("objects/abc/shard"));
-        OlderStore.writeUnmarkedFormat2Origin(root);
       }
       case ONLY_SHARDS -> {
         Files.delete(marker);

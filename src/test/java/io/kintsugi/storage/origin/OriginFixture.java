@@ -19,6 +19,7 @@ import io.kintsugi.contract.metadata.JournalContract;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.shard.PackLocation;
 import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ExpectedRecord;
 import io.kintsugi.contract.origin.OriginContract.ListPacks;
@@ -419,7 +420,8 @@ public final class OriginFixture {
   /// Declares a shard and sends none of it. Must run on the fixture's context.
   void announceWrite(String id, String name, long declaredBytes) {
     var sink = env.streams().offer();
-    var request = new WriteShard(name, incarnation(id), declaredBytes, sink.offer(), null, null);
+    var request =
+        new WriteShard(name, incarnation(id), declaredBytes, sink.offer(), IoClass.CLIENT, null);
     var _ = env.bus().requestWithBody(sink, OriginContract.WRITE_SHARD.at(id), request);
   }
 
@@ -443,7 +445,8 @@ public final class OriginFixture {
             .requestWithBody(
                 sink,
                 OriginContract.WRITE_SHARD.at(id),
-                new WriteShard(name, incarnation, declaredBytes, sink.offer(), null, flushGroup));
+                new WriteShard(
+                    name, incarnation, declaredBytes, sink.offer(), IoClass.CLIENT, flushGroup));
     for (int position = 0; position < bytes.length; position += PIECE_BYTES) {
       sink.write(
           Buffer.buffer()
@@ -469,7 +472,15 @@ public final class OriginFixture {
         id,
         ticket ->
             new ReadShard(
-                name, incarnation(id), offset, length, ticket, packLocation, false, false, null));
+                name,
+                incarnation(id),
+                offset,
+                length,
+                ticket,
+                packLocation,
+                false,
+                false,
+                IoClass.CLIENT));
   }
 
   byte[] read(String id, Function<StreamTicket, ReadShard> request) throws Exception {
@@ -502,7 +513,7 @@ public final class OriginFixture {
               null,
               false,
               false,
-              null);
+              IoClass.CLIENT);
       return env.bus().request(OriginContract.READ_SHARD.at(id), request).map(source);
     });
   }

@@ -11,6 +11,7 @@ import static org.awaitility.Awaitility.await;
 import io.kintsugi.common.placement.OriginRank;
 import io.kintsugi.contract.origin.CatalogRegistryContract.HealthOverrideRow;
 import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListPartitions;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
@@ -358,7 +359,15 @@ class OriginHealthTest {
             "disk-1",
             ticket ->
                 new ReadShard(
-                    name, fixture.incarnation("disk-1"), 0, 10, ticket, null, false, true, null));
+                    name,
+                    fixture.incarnation("disk-1"),
+                    0,
+                    10,
+                    ticket,
+                    null,
+                    false,
+                    true,
+                    IoClass.CLIENT));
     assertThat(bytes).hasSize(10);
   }
 

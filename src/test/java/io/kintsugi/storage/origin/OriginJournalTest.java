@@ -371,7 +371,10 @@ class OriginJournalTest {
     var files = fixture.request(LIST_JOURNAL.at(DISK), new ListJournal());
     assertThat(files.files()).extracting(JournalFile::name).containsExactly(FIRST);
     assertThat(files.clusterId()).isEqualTo(OriginFixture.CLUSTER);
-    var read = fixture.request(READ_JOURNAL.at(DISK), new ReadJournal(FIRST, 0, 4, null)).bytes();
+    var read =
+        fixture
+            .request(READ_JOURNAL.at(DISK), new ReadJournal(FIRST, 0, 4, IoClass.CLIENT))
+            .bytes();
     assertThat(UTF_8.decode(read.view()).toString()).isEqualTo("mine");
   }
 

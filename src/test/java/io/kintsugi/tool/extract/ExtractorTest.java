@@ -466,8 +466,6 @@ class ExtractorTest {
     assertThat(errorCode(List.of(directory), WITH_KEY)).isEqualTo("NO_ORIGIN");
     var older = OlderStore.writeOrigin(directory.resolve("older"));
     assertThat(errorCode(List.of(older), WITH_KEY)).isEqualTo("OLDER_FORMAT");
-    Files.delete(older.resolve("kintsugi-origin.json"));
-    assertThat(errorCode(List.of(older), WITH_KEY)).isEqualTo("OLDER_FORMAT");
     assertThat(target).doesNotExist();
     assertThat(extract("--bucket", "typo").expectExit(1).result().err())
         .contains("no bucket \"typo\"");

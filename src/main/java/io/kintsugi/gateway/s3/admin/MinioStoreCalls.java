@@ -4,7 +4,6 @@ import static io.kintsugi.gateway.s3.admin.MinioAdminRoute.plain;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.capacity.PoolCapacity;
-import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
@@ -12,6 +11,7 @@ import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets.Selection;
 import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.model.bucket.BucketNames;
 import io.kintsugi.contract.model.bucket.BucketUsage;
 import io.kintsugi.contract.notification.CatalogNotificationContract;
 import io.kintsugi.contract.notification.CatalogNotificationContract.ListTargets;
@@ -51,7 +51,7 @@ final class MinioStoreCalls {
 
   private static String bucketOf(Call call) {
     var name = call.param("bucket");
-    if (!AccessSyntax.isBucketName(name)) {
+    if (!BucketNames.isWellFormed(name)) {
       throw S3GatewayException.of(S3ErrorCode.NO_SUCH_BUCKET);
     }
     return name;

@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.s3.protocol;
 
+import io.kintsugi.contract.model.bucket.BucketNames;
 import io.kintsugi.core.Pure;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
@@ -9,8 +10,6 @@ import java.util.regex.Pattern;
 @Pure
 public final class S3NameValidator {
   static final int MAX_KEY_BYTES = 1024;
-  private static final Pattern BUCKET = Pattern.compile("[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]");
-  private static final Pattern IP_ADDRESS = Pattern.compile("\\d+\\.\\d+\\.\\d+\\.\\d+");
 
   private static final Pattern RESERVED_BUCKET =
       Pattern.compile("(xn--|sthree-).*|.*(-s3alias|--ol-s3|\\.mrap|--x-s3|--table-s3)");
@@ -28,16 +27,8 @@ public final class S3NameValidator {
     }
   }
 
-  static boolean isValidBucket(String name) {
-    return BUCKET.matcher(name).matches()
-        && !name.contains("..")
-        && !name.contains(".-")
-        && !name.contains("-.")
-        && !IP_ADDRESS.matcher(name).matches();
-  }
-
   static String validateBucket(String name) {
-    if (!isValidBucket(name)) {
+    if (!BucketNames.isValid(name)) {
       throw S3GatewayException.of(S3ErrorCode.INVALID_BUCKET_NAME, Map.of("BucketName", name));
     }
     return name;

@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.s3.protocol;
 
+import io.kintsugi.contract.model.bucket.BucketNames;
 import io.kintsugi.core.Pure;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
@@ -28,6 +29,6 @@ public final class VirtualHosts {
   /// Returns the bucket that a request of either style addresses, or null if it names no valid one.
   public static @Nullable String targetBucket(S3RequestHead head, @Nullable String hostBucket) {
     var bucket = hostBucket != null ? hostBucket : head.path().split("/", 3)[1];
-    return S3NameValidator.isValidBucket(bucket) ? bucket : null;
+    return BucketNames.isValid(bucket) ? bucket : null;
   }
 }

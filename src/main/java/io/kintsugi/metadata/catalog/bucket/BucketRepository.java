@@ -208,7 +208,7 @@ public final class BucketRepository {
   public Future<Bucket> get(GetBucket request) {
     var name = requireStorableName(request.name());
     var select = "SELECT " + COLUMNS + ", " + BucketUsageCounters.OWNER_QUOTA + " FROM bucket";
-    return db.query(select + whereNamed(Boolean.TRUE.equals(request.byLabel())), name)
+    return db.query(select + whereNamed(request.byLabel()), name)
         .map(rows -> toBucket(requireRow(rows, name)));
   }
 

@@ -4,6 +4,7 @@ import io.kintsugi.common.placement.PoolTopology;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.SoftDeleteChange;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.model.bucket.BucketNames;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.risk.Risk;
@@ -14,22 +15,11 @@ import io.kintsugi.metadata.catalog.object.VersioningMode;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// Validates bucket names and settings.
 @Pure
 public final class BucketValidator {
-  private static final Pattern NAME = Pattern.compile("[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]");
-
-  /// Bucket names must be usable in host names.
-  private static final Pattern INVALID_IN_HOSTNAME = Pattern.compile("\\.\\.|\\.-|-\\.");
-
-  private static final Pattern IPV4 = Pattern.compile("[0-9]+(\\.[0-9]+){3}");
-
-  /// Internal buckets. Clients cannot create other names that start with a dot.
-  private static final Pattern SYSTEM_BUCKET = Pattern.compile("\\.(blocks|trees(-[\\w.@-]+)?)");
-
   private static final Set<String> CLASSES = Set.of("critical", "important", "standard");
   private static final Set<String> SHORTAGE_POLICIES = Set.of("degrade", "refuse");
 
@@ -40,14 +30,11 @@ public final class BucketValidator {
   }
 
   public static void requireName(String name) {
-    boolean valid =
-        SYSTEM_BUCKET.matcher(name).matches()
-            || (NAME.matcher(name).matches()
-                && !INVALID_IN_HOSTNAME.matcher(name).find()
-                && !IPV4.matcher(name).matches());
-    if (!valid) {
+    if (!BucketNames.isValid(name) && !BucketNames.isSystem(name)) {
       throw KintsugiException.invalid(
-          "Invalid bucket name: use 3 to 63 characters from a-z, 0-9, '.' and '-'. Each"
+          "Invalid bucket name: use "
+              + BucketNames.RULE
+              + ". Each"
               + " dot-separated label must start and end with a letter or digit, and the name must"
               + " not be an IP address.");
     }

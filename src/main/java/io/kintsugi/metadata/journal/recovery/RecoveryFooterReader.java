@@ -1,6 +1,7 @@
 package io.kintsugi.metadata.journal.recovery;
 
 import io.kintsugi.contract.model.shard.ShardStatus;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ReadShard;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
@@ -75,7 +76,7 @@ final class RecoveryFooterReader {
                 stored.packed(),
                 false,
                 false,
-                null))
+                IoClass.CLIENT))
         .onFailure(cause -> {
           source.cancel(KintsugiException.from(cause));
           promise.tryFail(cause);

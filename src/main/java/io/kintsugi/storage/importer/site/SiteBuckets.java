@@ -20,6 +20,7 @@ import io.kintsugi.contract.importer.SiteBucketContract.ListReplicaBuckets;
 import io.kintsugi.contract.importer.SiteBucketContract.ReplicaBuckets;
 import io.kintsugi.contract.importer.SiteBucketContract.SiteBucket;
 import io.kintsugi.contract.importer.SiteBucketContract.SiteBucketPage;
+import io.kintsugi.contract.model.bucket.BucketNames;
 import io.kintsugi.contract.model.bucket.BucketTags;
 import io.kintsugi.contract.object.CorsContract;
 import io.kintsugi.contract.object.CorsContract.CorsDocument;
@@ -43,7 +44,6 @@ import org.jspecify.annotations.Nullable;
 /// @param softDelete the least period of a bucket when it becomes a replica
 /// @param identities whether the users are replicated too
 record SiteBuckets(RuntimeEnvironment env, Duration softDelete, boolean identities) {
-  private static final Pattern NAME = Pattern.compile("[a-z0-9][a-z0-9.-]{2,62}");
   private static final Pattern USER =
       Pattern.compile(Principal.USER_NAME_SYNTAX + "|" + Principal.EXTERNAL_NAME_SYNTAX);
 
@@ -51,10 +51,10 @@ record SiteBuckets(RuntimeEnvironment env, Duration softDelete, boolean identiti
   static void requireValid(ExportSiteBuckets request, SiteBucketPage page) {
     int size = Math.max(page.buckets().size(), page.trees().size());
     require(size <= SiteBucketContract.MAX_PAGE_BUCKETS, "too many buckets");
-    require(page.trees().stream().allMatch(NAME.asMatchPredicate()), "invalid name of a tree");
+    require(page.trees().stream().allMatch(BucketNames::isWellFormed), "invalid name of a tree");
     var last = request.after();
     for (var bucket : page.buckets()) {
-      require(NAME.matcher(bucket.name()).matches(), "invalid name of a bucket");
+      require(BucketNames.isWellFormed(bucket.name()), "invalid name of a bucket");
       require(bucket.name().compareTo(last) > 0, "buckets out of order");
       last = bucket.name();
       require(request.names().isEmpty() || request.names().contains(last), "another bucket");

@@ -9,7 +9,6 @@ import io.kintsugi.common.key.Utf8Order;
 import io.kintsugi.common.s3client.S3ClientRequest;
 import io.kintsugi.common.s3client.S3ClientResponse;
 import io.kintsugi.common.throttle.TaskLimiter;
-import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.access.SiteAccessContract.ExportIdentities;
 import io.kintsugi.contract.access.SiteAccessContract.IdentitySet;
 import io.kintsugi.contract.importer.ReplicationContract.SiteProblemCode;
@@ -26,6 +25,7 @@ import io.kintsugi.contract.importer.SiteFeedContract.SiteHistories;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteHistory;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteVersion;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.bucket.BucketNames;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.ObjectRetention;
 import io.kintsugi.contract.model.object.VersionAttributes;
@@ -200,11 +200,11 @@ final class SiteClient {
         "it does not continue at the cursor");
     var names = new HashSet<String>();
     for (var key : changes.keys()) {
-      require(AccessSyntax.isBucketName(key.bucket()) && isKey(key.key()), "a name is invalid");
+      require(BucketNames.isWellFormed(key.bucket()) && isKey(key.key()), "a name is invalid");
       require(names.add(key.bucket() + "/" + key.key()) && isTime(key.at()), "a change is invalid");
     }
     for (var bucket : changes.buckets()) {
-      require(AccessSyntax.isBucketName(bucket.bucket()), "a name is invalid");
+      require(BucketNames.isWellFormed(bucket.bucket()), "a name is invalid");
       require(names.add(bucket.bucket()) && isTime(bucket.at()), "a change is invalid");
     }
   }

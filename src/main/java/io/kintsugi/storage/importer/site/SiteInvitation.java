@@ -1,9 +1,9 @@
 package io.kintsugi.storage.importer.site;
 
-import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.importer.ImportContract.ImportSource;
 import io.kintsugi.contract.importer.ImportContract.SourceCredentials;
 import io.kintsugi.contract.importer.ReplicationContract.SiteAddress;
+import io.kintsugi.contract.model.bucket.BucketNames;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.storage.importer.source.SourceConnector;
@@ -33,7 +33,6 @@ record SiteInvitation(
   private static final int MAX_CERTIFICATE_CHARS = 32 << 10;
   private static final int MAX_BUCKETS = 1_000;
   private static final Pattern WORD = Pattern.compile("[\\w.+/=-]{1,128}");
-  private static final Pattern BUCKET = Pattern.compile("[a-z0-9][a-z0-9.-]{2,62}");
   private static final Pattern ENDPOINT =
       Pattern.compile(
           "(https://([\\w.-]{1,253}|\\[[\\p{XDigit}:.]{2,45}])"
@@ -44,7 +43,7 @@ record SiteInvitation(
     require(
         excluded == null
             || (excluded.size() <= MAX_EXCLUDED
-                && excluded.stream().allMatch(AccessSyntax::isBucketName)),
+                && excluded.stream().allMatch(BucketNames::isWellFormed)),
         "The excluded buckets are malformed.");
     require(
         Stream.of(siteId, region, credentials.accessKey(), credentials.secretKey())
@@ -67,7 +66,7 @@ record SiteInvitation(
                 && !pem.contains("PRIVATE KEY")),
         "The certificates must be at most 32 KiB of PEM, without a private key.");
     require(
-        buckets.size() <= MAX_BUCKETS && buckets.stream().allMatch(BUCKET.asMatchPredicate()),
+        buckets.size() <= MAX_BUCKETS && buckets.stream().allMatch(BucketNames::isWellFormed),
         "Name at most 1,000 valid buckets, or none to replicate all.");
   }
 

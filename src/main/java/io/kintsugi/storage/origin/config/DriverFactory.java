@@ -19,12 +19,10 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// Validates origin definitions, resolves their credentials and opens the matching [StorageDriver].
 public final class DriverFactory {
-  private static final Pattern ID_PATTERN = Pattern.compile("[a-z0-9][a-z0-9-]{0,62}");
   private static final double MAX_WEIGHT = 1_000_000;
 
   /// Opens drivers of one kind. May block briefly.
@@ -156,10 +154,10 @@ public final class DriverFactory {
 
   /// Returns the definition with a normalized path, or fails with INVALID_REQUEST.
   public static OriginDefinition validateAndNormalize(OriginDefinition definition) {
-    if (!ID_PATTERN.matcher(definition.id()).matches()) {
+    if (!OriginDefinition.isValidId(definition.id())) {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST,
-          "Invalid origin id '" + definition.id() + "': use 1 to 63 characters from a-z, 0-9 and -",
+          "Invalid origin id '" + definition.id() + "': use " + OriginDefinition.ID_RULE,
           "field",
           "id");
     }

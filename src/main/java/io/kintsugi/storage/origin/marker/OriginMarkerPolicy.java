@@ -126,8 +126,8 @@ public final class OriginMarkerPolicy {
       case Observation.MarkerMissing missing -> stepWithoutMarker(facts, row, missing);
       case Observation.OtherStore() ->
           foreign(
-              "origin holds data that this catalog does not know, and has no marker; if a"
-                  + " development build wrote it, run that build beside this store and copy the"
+              "origin holds data that this catalog does not know, and has no marker; if another"
+                  + " store wrote it, run that store beside this one and copy the"
                   + " objects with 'kintsugi import'");
       case Observation.MarkerTorn() -> new Step.RewriteMarker();
       case Observation.MarkerFound(var marker) -> stepWithMarker(facts, row, marker);

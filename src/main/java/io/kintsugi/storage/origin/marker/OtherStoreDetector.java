@@ -55,14 +55,13 @@ final class OtherStoreDetector {
         IoTask.unlessMissing(
             () -> driver.readSmall(path, isJournal ? SAMPLE_BYTES : ShardHeader.BYTES),
             new byte[0]);
-    if (JournalRecord.findOlderFormat(bytes).isPresent()) {
-      return true;
+    if (!isJournal) {
+      return ShardHeader.decode(bytes, 0) instanceof ShardHeader.Decoded.Invalid(var problem)
+          && problem == ShardHeader.Problem.UNKNOWN_FORMAT;
     }
-    return isJournal
-        ? JournalRecord.decodeUnauthenticated(bytes, 0, bytes.length)
-                instanceof JournalRecord.Decoded.Ok(var record, _)
-            && !record.body().startsWith(JournalBodyFormat.encode(clusterId, List.of()))
-        : ShardHeader.decode(bytes, 0) instanceof ShardHeader.Decoded.Invalid(var problem)
-            && problem == ShardHeader.Problem.UNKNOWN_FORMAT;
+    var decoded = JournalRecord.decodeUnauthenticated(bytes, 0, bytes.length);
+    return decoded instanceof JournalRecord.Decoded.Ok(var record, _)
+        ? !record.body().startsWith(JournalBodyFormat.encode(clusterId, List.of()))
+        : decoded instanceof JournalRecord.Decoded.Unknown;
   }
 }

@@ -34,7 +34,6 @@ import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -399,7 +398,7 @@ public final class JournalFileStore {
               + MAX_READ_BYTES
               + " bytes");
     }
-    var ioClass = Objects.requireNonNullElse(request.ioClass(), IoClass.CLIENT);
+    var ioClass = request.ioClass();
     return readStreams
         .computeIfAbsent(ioClass, origin::newStream)
         .read(length, origin.checked(() -> readRange(name.path(), request, ioClass)))

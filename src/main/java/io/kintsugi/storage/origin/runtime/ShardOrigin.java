@@ -624,14 +624,10 @@ public final class ShardOrigin extends AbstractOrigin {
   }
 
   /// Starts a sequence of operations.
-  ///
-  /// @param ioClass null for that of clients
-  public IoStream newStream(@Nullable IoClass ioClass) {
+  public IoStream newStream(IoClass ioClass) {
     // A higher rate that the operator has chosen for repairs takes the place of their share.
     var effective =
-        ioClass == IoClass.REPAIR && throttle.favorsRepairs()
-            ? IoClass.URGENT
-            : Objects.requireNonNullElse(ioClass, IoClass.CLIENT);
+        ioClass == IoClass.REPAIR && throttle.favorsRepairs() ? IoClass.URGENT : ioClass;
     return new IoStream(ioExecutor, backgroundQueue, effective, !liveConfig.remote());
   }
 

@@ -2,6 +2,7 @@ package io.kintsugi.storage.origin.verify;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginContract.PartitionSummary;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
@@ -83,7 +84,7 @@ public final class PartitionVerifier {
     readPermits = origin.throttle().readPermits(request.scanTaskId(), true);
     var scanTaskId = request.scanTaskId();
     var scans = origin.scanStreams();
-    stream = scanTaskId == null ? origin.newStream(null) : scans.forTask(scanTaskId);
+    stream = scanTaskId == null ? origin.newStream(IoClass.CLIENT) : scans.forTask(scanTaskId);
     earlierPartitions =
         scanTaskId == null ? Future.succeededFuture() : scans.enqueuePartition(sink.done());
     flushedNanos = origin.env().nanos() - FLUSH_INTERVAL.toNanos();

@@ -9,7 +9,6 @@ const LEVELS = {
   write: { label: 'Read and write', meaning: 'List, download, upload and delete objects.' },
   owner: { label: 'Full control', meaning: 'Read and write; create, configure, publish and delete the bucket.' },
 };
-const TARGET = /^(\*|\.blocks|[a-z0-9][a-z0-9.-]{0,61}\*|[a-z0-9][a-z0-9.-]{1,61}[a-z0-9])$/;
 const MAX_LISTED_GRANTS = 5;
 
 let nextRowId = 0;
@@ -22,11 +21,10 @@ export function toRows(grants = {}) {
   return rows.length ? rows : [newRow()];
 }
 
-/** Returns the grants of a `GrantPicker` without its empty rows. Throws if a row is not valid. */
+/** Returns the grants of a `GrantPicker` without its empty rows. Throws if a bucket is repeated. */
 export function toGrants(rows) {
   const entries = rows.map(({ bucket, level }) => [bucket.trim(), level]).filter(([bucket]) => bucket);
   entries.forEach(([bucket], index) => {
-    if (!TARGET.test(bucket)) throw new Error(`"${bucket}" is not a bucket name, a prefix such as team-*, or * for all buckets.`);
     if (entries.findIndex(([other]) => other === bucket) < index) throw new Error(`${bucket} is listed twice. Keep one row.`);
   });
   return Object.fromEntries(entries);
@@ -41,7 +39,7 @@ export function useBucketNames() {
 
 function describeScope(target, names) {
   if (target === '*') return 'Applies to all buckets, also future ones.';
-  if (!names || !TARGET.test(target) || target === '.blocks') return '';
+  if (!names || !target || target === '.blocks') return '';
   if (!target.endsWith('*')) return names.includes(target) ? '' : 'No bucket has this name yet.';
   const covered = names.filter((name) => name.startsWith(target.slice(0, -1)));
   return `Applies to ${format.plural(covered.length, 'bucket')} now, and to future ones with this prefix.`;

@@ -3,7 +3,6 @@ import { html, useEffect, useRef, useState } from '../lib.js';
 import { request, url, useResource } from '../api.js';
 import { notifyChange } from '../events.js';
 import { Card, ConfirmButton, Detail, DialogButton, Facts, Field, FormDialog, Loaded, Status, Table, Time } from '../components.js';
-import { NAME_RULE } from '../pages/trees.js';
 import { localTime } from '../time-range.js';
 import * as format from '../format.js';
 import { visibleName } from './location.js';
@@ -85,7 +84,7 @@ function RestoreDialog({ name, scope, deleted, title = `Restore ${name}?` }) {
         <${Field} type="checkbox" name="remove_newer" value=${scope.remove_newer} onChange=${({ target }) => setRemovesNewer(target.checked)}
           label="Remove ${format.plural(run.counts.newer, 'object')} that did not exist then" />`}
       ${deleted && html`
-        <${Field} name="as" label="Name of the bucket" value=${name} required pattern=${NAME_RULE.pattern}
+        <${Field} name="as" label="Name of the bucket" value=${name} required
           help="Choose another if this one is in use again. The bucket returns without the settings that grant access or delete data,
             and under another name only for administrators, until you open it in its access settings." />`}
     <//>`;

@@ -8,7 +8,7 @@ import { LayoutPicker, Tolerance, layoutName, readLayout, updateBucket } from '.
 import { BucketSettings, PublicMark } from './bucket-settings.js';
 import { DeletedBuckets, OFFERED_SECONDS } from './bucket-soft-delete.js';
 import { ObjectBrowser } from './objects.js';
-import { CreateTreeDialog, NAME_RULE, describeSource } from './trees.js';
+import { CreateTreeDialog, NAME_HELP, describeSource } from './trees.js';
 
 const PAGE_SIZE = 50;
 
@@ -30,7 +30,7 @@ export function CreateBucketDialog({ onCreated }) {
   }
   return html`
     <${FormDialog} title="Create a bucket" submitLabel="Create" done="Bucket created" onSubmit=${create}>
-      <${Field} name="name" label="Name" required ...${NAME_RULE} />
+      <${Field} name="name" label="Name" required help=${NAME_HELP} />
       ${can('admin') && html`
         <${Field} name="soft_delete" type="checkbox" label="Soft delete for ${format.period(OFFERED_SECONDS)} (recommended)"
           help="Lets you undo a mistake or an attack, whatever an S3 key has deleted or overwritten. That data takes space meanwhile." />`}

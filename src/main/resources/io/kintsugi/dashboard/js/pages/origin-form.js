@@ -150,7 +150,7 @@ export function AddOriginDialog() {
   }
   return html`
     <${FormDialog} title="Add an origin" submitLabel="Test and add" onSubmit=${add}>
-      <${Field} name="id" label="Name" required half placeholder="disk9" pattern="[a-z0-9\\-]{1,63}" help="Lower-case letters, digits and hyphens." />
+      <${Field} name="id" label="Name" required half placeholder="disk9" help="Lower-case letters, digits and hyphens." />
       <${Field} name="kind" label="Kind" options=${Object.entries(KINDS)} half onChange=${(event) => setKind(event.target.value)} />
       <${Field} name="role" label="Use" options=${ROLES} onChange=${(event) => setRole(event.target.value)} />
       ${cluster.data?.clustered && html`

@@ -7,7 +7,7 @@ import { changedValues, replaceEntry, textIfEdited } from '../edits.js';
 import * as format from '../format.js';
 import { TagsCard } from './bucket-tags.js';
 
-export const NAME_RULE = { pattern: '[a-z0-9][a-z0-9.\\-]{1,61}[a-z0-9]', help: '3 to 63 lower-case letters, digits, dots and hyphens.' };
+export const NAME_HELP = '3 to 63 lower-case letters, digits, dots and hyphens.';
 
 const DEFAULT_PRIORITY = 100;
 const CONFLICTS = [
@@ -70,7 +70,7 @@ function CreateTreeForm({ origins }) {
     <${FormDialog} title="Create a tree" submitLabel="Create" done="Tree created" onSubmit=${create}>
       <p class="full detail">Its files stay plain files on their origins, and are never encrypted.</p>
       <p class="full">A tree serves existing directories as one bucket. The files stay where they are, and are not erasure coded.</p>
-      <${Field} name="name" label="Name" required ...${NAME_RULE} />
+      <${Field} name="name" label="Name" required help=${NAME_HELP} />
       ${indexes.map((i) => html`<${DirectoryFields} key=${i} origins=${origins} source=${{ origin: origins[i] }} suffix=${i} />`)}
       <div class="full actions">
         <button type="button" class="btn btn-sm btn-default" onClick=${() => setCount(count + 1)}>Add a directory</button>

@@ -90,7 +90,7 @@ public record ScanResource(RuntimeEnvironment env) {
             .put("status", scan.status().toString())
             .put("estimated_duration", DurationFormat.format(scan.estimatedMillis()))
             .put("estimated_duration_seconds", JsonNumbers.seconds(scan.estimatedMillis()))
-            .put("estimate_measured", Boolean.TRUE.equals(scan.measured()))
+            .put("estimate_measured", scan.measured())
             .put("estimated_objects", scan.estimatedObjects()));
   }
 
