@@ -7,6 +7,8 @@ import io.kintsugi.common.capacity.LayoutAdvisor;
 import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.common.health.HealthSurvey.HealthSnapshot;
 import io.kintsugi.common.health.SafetyFinding.Level;
+import io.kintsugi.common.health.SafetyInputs.Replication;
+import io.kintsugi.common.health.SafetyInputs.Source;
 import io.kintsugi.common.placement.PoolTopology;
 import io.kintsugi.contract.alert.Alert;
 import io.kintsugi.contract.alert.AlertSeverity;
@@ -29,71 +31,134 @@ import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.EnumMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.function.ToLongFunction;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Decides whether the data is safe, for the dashboard, the command line and the metrics.
 ///
-/// Each `add` method turns one input into findings. The verdict is as bad as the worst of them.
+/// [#of] is a function of its inputs. Each `add` method turns one input into findings, and the
+/// verdict is as bad as the worst of them.
 @Pure
 public final class SafetyAssessment {
   private static final int MAX_FINDINGS = 50;
   private static final Duration MAX_REPLICA_LAG = Duration.ofMinutes(15);
-  private static final String EMPTY = "No objects are stored yet";
+
+  /// The best that can be said about the stored data, with which a mild summary begins.
+  private enum Lead {
+    EMPTY("No objects are stored yet"),
+    INTACT("Your data is intact"),
+    NO_KNOWN_DAMAGE("No damage is known");
+
+    private final String text;
+
+    Lead(String text) {
+      this.text = text;
+    }
+  }
 
   /// The severity of the worst finding, a headline, the losses that the objects survive, and the
   /// findings with the worst first.
   public record SafetyVerdict(
       Level level, String summary, String detail, List<SafetyFinding> findings) {}
 
+  private final Map<Source, List<SafetyFinding>> earlierLosses;
+  private final Map<Source, List<SafetyFinding>> losses = new EnumMap<>(Source.class);
+  private final List<String> missing = new ArrayList<>();
   private final List<SafetyFinding> findings = new ArrayList<>();
 
   /// The components and alert rules whose problem another finding describes better.
   private final Set<String> explained = new HashSet<>();
 
-  private String lead = EMPTY;
+  private Lead lead = Lead.EMPTY;
   private String tolerance = "";
   private boolean damaged;
 
+  private SafetyAssessment(Map<Source, List<SafetyFinding>> earlierLosses) {
+    this.earlierLosses = earlierLosses;
+  }
+
+  public static SafetyAssessment of(SafetyInputs inputs) {
+    var assessment = new SafetyAssessment(inputs.earlierLosses());
+    assessment.applyRules(inputs);
+    return assessment;
+  }
+
+  /// The order matters. Of equally severe findings, the first becomes the headline. Components and
+  /// alerts come after the findings that explain them.
+  private void applyRules(SafetyInputs inputs) {
+    var health = inputs.health();
+    judge(Source.BUCKETS, inputs.buckets(), this::addBuckets);
+    if (inputs.trees() != null || health.has("trees")) {
+      judge(Source.TREES, inputs.trees(), trees -> trees.forEach(this::addTree));
+    }
+    judge(Source.HEAL_QUEUE, inputs.healQueue(), this::addHealQueue);
+    addOrigins(health.origins(), requireNonNullElse(inputs.outages(), List.of()));
+    addHealth(health);
+    judge(Source.POOL, inputs.pool(), pool -> addPool(pool.capacity(), pool.buckets()));
+    judge(Source.REPLICATION, inputs.replication(), this::addReplication);
+    judge(Source.ALERTS, inputs.firingAlerts(), this::addAlerts);
+    judge(Source.TASKS, inputs.tasks(), this::addTasks);
+    if (inputs.outages() == null) {
+      missing.add(Source.OUTAGES.subject);
+    }
+    add(SafetyCode.INPUT_MISSING, missing, "");
+  }
+
+  /// Returns the losses in each input that was present, for the next [SafetyInputs#earlierLosses].
+  public Map<Source, List<SafetyFinding>> losses() {
+    return Map.copyOf(losses);
+  }
+
+  private <T> void judge(Source source, @Nullable T input, Consumer<T> rule) {
+    if (input == null) {
+      missing.add(source.subject);
+      findings.addAll(earlierLosses.getOrDefault(source, List.of()));
+      return;
+    }
+    int before = findings.size();
+    rule.accept(input);
+    var added = findings.stream().skip(before);
+    losses.put(source, added.filter(finding -> finding.severity() == Level.LOST).toList());
+  }
+
   /// Adds a finding, unless there are no subjects.
-  public void add(String code, List<String> subjects, Object value) {
+  private void add(SafetyCode code, List<String> subjects, Object value) {
     if (!subjects.isEmpty()) {
       findings.add(SafetyFinding.of(code, subjects, value));
+      explained.addAll(code.explains());
     }
   }
 
-  /// Applies a rule, and returns the losses that it has found.
-  public List<SafetyFinding> collectLosses(Runnable rule) {
-    int before = findings.size();
-    rule.run();
-    return findings.stream().skip(before).filter(each -> each.severity() == Level.LOST).toList();
-  }
-
-  public void addAll(List<SafetyFinding> earlier) {
-    findings.addAll(earlier);
-  }
-
-  public void addBuckets(DurabilityReport report) {
+  private void addBuckets(DurabilityReport report) {
     var used = report.buckets().stream().filter(bucket -> bucket.objects() > 0).toList();
-    count("objects-unreadable", used, bucket -> bucket.countBelow(0));
+    count(SafetyCode.OBJECTS_UNREADABLE, used, bucket -> bucket.countBelow(0));
     count(
-        "objects-without-spare",
+        SafetyCode.OBJECTS_WITHOUT_SPARE,
         used,
         b -> hasLostParity(b) && !isOnlyConcentrated(b) ? b.countWithoutSpare() : 0);
-    count("objects-without-parity", used, b -> b.layout().m() == 0 ? b.countWithoutSpare() : 0);
-    count("objects-concentrated", used, BucketDurability::concentratedObjects);
-    count("objects-degraded", used, bucket -> bucket.countDegraded() - bucket.countBelow(0));
-    count("uploads-without-spare", used, b -> onlyUploads(b) ? b.countWithoutSpare() : 0);
-    count("objects-uploading", used, bucket -> bucket.awaitingUpload().otherwiseIntact());
-    count("objects-need-every-node", used, b -> Objects.equals(b.survivesNodeLosses(), 0) ? 1 : 0);
+    count(
+        SafetyCode.OBJECTS_WITHOUT_PARITY,
+        used,
+        b -> b.layout().m() == 0 ? b.countWithoutSpare() : 0);
+    count(SafetyCode.OBJECTS_CONCENTRATED, used, BucketDurability::concentratedObjects);
+    count(
+        SafetyCode.OBJECTS_DEGRADED, used, bucket -> bucket.countDegraded() - bucket.countBelow(0));
+    count(SafetyCode.UPLOADS_WITHOUT_SPARE, used, b -> onlyUploads(b) ? b.countWithoutSpare() : 0);
+    count(SafetyCode.OBJECTS_UPLOADING, used, bucket -> bucket.awaitingUpload().otherwiseIntact());
+    count(
+        SafetyCode.OBJECTS_NEED_EVERY_NODE,
+        used,
+        b -> Objects.equals(b.survivesNodeLosses(), 0) ? 1 : 0);
     damaged |= used.stream().anyMatch(bucket -> bucket.countDegraded() > 0);
-    lead = used.isEmpty() ? lead : "Your data is intact";
+    lead = used.isEmpty() ? lead : Lead.INTACT;
     int origins = used.stream().mapToInt(BucketDurability::survivesLosses).min().orElse(0);
     int nodes =
         used.stream().mapToInt(b -> requireNonNullElse(b.survivesNodeLosses(), 0)).min().orElse(0);
@@ -118,63 +183,70 @@ public final class SafetyAssessment {
     return bucket.layout().m() > 0 && bucket.countDegraded() == 0;
   }
 
-  private void count(String code, List<BucketDurability> all, ToLongFunction<BucketDurability> of) {
+  private void count(
+      SafetyCode code, List<BucketDurability> all, ToLongFunction<BucketDurability> of) {
     var names = all.stream().filter(b -> of.applyAsLong(b) > 0).map(BucketDurability::bucket);
     add(code, names.toList(), all.stream().mapToLong(of).sum());
   }
 
-  /// Adds a tree, after the buckets.
-  public void addTree(TreeDurability tree) {
+  private void addTree(TreeDurability tree) {
     var finding = tree.finding();
-    lead = finding != null || lead.equals(EMPTY) ? "No damage is known" : lead;
+    lead = finding != null || lead == Lead.EMPTY ? Lead.NO_KNOWN_DAMAGE : lead;
     if (finding != null) {
       findings.add(finding);
       damaged |= finding.severity() != Level.INFO;
     }
   }
 
-  public void addHealQueue(HealQueueStats queue) {
+  private void addHealQueue(HealQueueStats queue) {
     if (queue.unrecoverable() > 0) {
-      add("segments-unrecoverable", List.of("heal"), queue.unrecoverable());
-      explained.add("heal");
+      add(SafetyCode.SEGMENTS_UNRECOVERABLE, List.of("heal"), queue.unrecoverable());
     }
   }
 
   /// Reports the most serious problem of each origin.
-  public void addOrigins(List<OriginState> origins, List<OriginOutage> outages) {
-    var byProblem = new TreeMap<String, List<String>>();
+  private void addOrigins(List<OriginState> origins, List<OriginOutage> outages) {
+    var byProblem = new TreeMap<SafetyCode, List<String>>(Comparator.comparing(SafetyCode::label));
     for (var origin : origins) {
       var outage = outages.stream().filter(each -> each.originId().equals(origin.id())).findAny();
       var problem = findProblem(origin, outage.map(OriginOutage::state).orElse(null));
       if (problem != null) {
-        byProblem.computeIfAbsent("origin-" + problem, _ -> new ArrayList<>()).add(origin.id());
-        explained.add("origins");
+        byProblem.computeIfAbsent(problem, _ -> new ArrayList<>()).add(origin.id());
       }
     }
     byProblem.forEach((code, ids) -> add(code, ids, ""));
   }
 
   /// An origin's own state knows of its return before the list of outages does.
-  private static @Nullable String findProblem(OriginState origin, @Nullable OutageState outage) {
-    if (origin.flags().contains(OriginState.DISABLED)) {
-      return OriginState.DISABLED;
+  private static @Nullable SafetyCode findProblem(
+      OriginState origin, @Nullable OutageState outage) {
+    var flags = origin.flags();
+    if (flags.contains(OriginState.DISABLED)) {
+      return SafetyCode.ORIGIN_DISABLED;
     } else if (outage == OutageState.LOST || !origin.online()) {
-      return outage != null && outage.isOut() ? "out" : "down";
+      return outage != null && outage.isOut() ? SafetyCode.ORIGIN_OUT : SafetyCode.ORIGIN_DOWN;
     } else if (origin.safeModeReason() != null) {
-      return "safe-mode";
-    } else if (origin.incarnation() != null && origin.flags().contains(OriginState.READ_ONLY)) {
-      return OriginState.READ_ONLY;
+      return SafetyCode.ORIGIN_SAFE_MODE;
+    } else if (origin.incarnation() != null && flags.contains(OriginState.READ_ONLY)) {
+      return SafetyCode.ORIGIN_READ_ONLY;
+    } else if (flags.contains(OriginState.DEVICE_FAILING)) {
+      return SafetyCode.ORIGIN_DEVICE_FAILING;
+    } else if (flags.contains(OriginState.FULL)) {
+      return SafetyCode.ORIGIN_FULL;
+    } else if (flags.contains(OriginState.STALLED)) {
+      return SafetyCode.ORIGIN_STALLED;
+    } else if (flags.contains(OriginState.BUDGET_EXHAUSTED)) {
+      return SafetyCode.ORIGIN_BUDGET_EXHAUSTED;
+    } else if (ComponentHealth.isAlmostFull(origin)) {
+      return SafetyCode.ORIGIN_FULL;
+    } else if (origin.health() != HealthStatus.HEALTHY) {
+      return SafetyCode.ORIGIN_UNHEALTHY;
     }
-    var otherwise = origin.health() == HealthStatus.HEALTHY ? null : "unhealthy";
-    otherwise = otherwise != null || origin.canFlush() ? otherwise : OriginState.CANNOT_FLUSH;
-    return Stream.of("device-failing", "full", "stalled", "budget-exhausted")
-        .filter(origin.flags()::contains)
-        .findFirst()
-        .orElse(ComponentHealth.isAlmostFull(origin) ? OriginState.FULL : otherwise);
+    return origin.canFlush() ? null : SafetyCode.ORIGIN_CANNOT_FLUSH;
   }
 
   /// Judges the room in the pool, for which one bucket of each layout suffices.
-  public void addPool(PoolCapacity pool, List<Bucket> buckets) {
+  private void addPool(PoolCapacity pool, List<Bucket> buckets) {
     var rooms = pool.layouts(buckets);
     var ratios = rooms.stream().map(room -> room.usedRatio()).toList();
     var unwritable =
@@ -184,25 +256,30 @@ public final class SafetyAssessment {
             .toList();
     var refusing = buckets.stream().filter(bucket -> unwritable.contains(BucketLayout.of(bucket)));
     add(
-        "pool-unwritable",
+        SafetyCode.POOL_UNWRITABLE,
         buckets.isEmpty() && !unwritable.isEmpty()
             ? List.of("new buckets")
             : refusing.map(Bucket::name).toList(),
         "");
     double used = ratios.stream().filter(ratio -> !ratio.isNaN()).reduce(0.0, Math::max);
     if (used >= 0.8) {
-      add(used >= 0.95 ? "pool-full" : "pool-filling", List.of("pool"), used);
-      explained.add("StorageCapacityWarning");
-      explained.addAll(used >= 0.95 ? Set.of("StorageCapacityCritical") : Set.of());
+      add(used >= 0.95 ? SafetyCode.POOL_FULL : SafetyCode.POOL_FILLING, List.of("pool"), used);
     }
     var advisor = new LayoutAdvisor(pool, buckets, false);
     var weak = buckets.stream().filter(bucket -> advisor.findSafer(bucket) != null);
-    add("buckets-underprotected", weak.map(Bucket::name).toList(), "");
+    add(SafetyCode.BUCKETS_UNDERPROTECTED, weak.map(Bucket::name).toList(), "");
+  }
+
+  private void addReplication(Replication replication) {
+    if (replication.status() != null) {
+      addSite(replication.status());
+    }
+    add(SafetyCode.VERSIONS_KEPT, replication.keptIn(), "");
   }
 
   /// Names a problem only by its code, since the other site may have written its message. A cut
   /// line counts only once it has caused lag.
-  public void addReplication(SiteStatus status) {
+  private void addSite(SiteStatus status) {
     var role = status.site().role();
     if (role == SiteRole.NONE) {
       return;
@@ -210,89 +287,95 @@ public final class SafetyAssessment {
     var subject = List.of("replication");
     var problem = status.progress().problem();
     if (role == SiteRole.DEMOTED || role == SiteRole.PROMOTING) {
-      add("site-switching", subject, "");
+      add(SafetyCode.SITE_SWITCHING, subject, "");
     } else if (problem != null && problem.code() != SiteProblemCode.UNREACHABLE) {
-      add("replication-impeded", subject, problem.code().label());
+      add(SafetyCode.REPLICATION_IMPEDED, subject, problem.code().label());
     }
     var time = status.progress().completeUpTo();
     if (time == null || status.lagMillis() > MAX_REPLICA_LAG.toMillis()) {
-      var code = time == null ? "replica-incomplete" : "replica-behind";
+      var code = time == null ? SafetyCode.REPLICA_INCOMPLETE : SafetyCode.REPLICA_BEHIND;
       add(code, subject, time == null ? "" : time.truncatedTo(ChronoUnit.SECONDS));
-      explained.add("ReplicaBehind");
     }
   }
 
-  /// Adds alerts, after the pool and replication. Acknowledged and silenced ones count: their cause
-  /// remains.
-  public void addAlerts(List<Alert> firing) {
+  /// Acknowledged and silenced alerts count, because their cause remains.
+  private void addAlerts(List<Alert> firing) {
     for (var severity : List.of(AlertSeverity.CRITICAL, AlertSeverity.WARNING)) {
       var open = firing.stream().filter(a -> a.severity() == severity && a.clearSince() == null);
       var titles = open.filter(a -> !explained.contains(a.rule())).map(Alert::title).toList();
-      add("alerts-" + severity.label(), titles, titles.isEmpty() ? "" : titles.getFirst());
+      var code =
+          severity == AlertSeverity.CRITICAL
+              ? SafetyCode.ALERTS_CRITICAL
+              : SafetyCode.ALERTS_WARNING;
+      add(code, titles, titles.isEmpty() ? "" : titles.getFirst());
     }
   }
 
-  public void addTasks(List<TaskSummary> tasks) {
+  private void addTasks(List<TaskSummary> tasks) {
     var failures = Set.of(TaskState.FAILING, TaskState.STALLED, TaskState.UNKNOWN);
     var failing = tasks.stream().filter(task -> failures.contains(task.state()));
     var paused = tasks.stream().filter(task -> task.state() == TaskState.PAUSED);
-    add("tasks-failing", failing.map(TaskSummary::id).toList(), "");
-    add("tasks-paused", paused.map(TaskSummary::id).toList(), "");
+    add(SafetyCode.TASKS_FAILING, failing.map(TaskSummary::id).toList(), "");
+    add(SafetyCode.TASKS_PAUSED, paused.map(TaskSummary::id).toList(), "");
   }
 
-  /// Adds the settings and the components, after the data, the heal queue and the origins.
-  public void addHealth(HealthSnapshot health) {
+  /// Adds the settings and the components.
+  private void addHealth(HealthSnapshot health) {
     var policies = health.policies();
     if (policies != null && policies.system().status() == RunState.STOPPED) {
-      add("healing-stopped", List.of("heal"), "");
+      add(SafetyCode.HEALING_STOPPED, List.of("heal"), "");
     }
     if (policies != null && !policies.heal().autoHealEnabled()) {
-      add("healing-off", List.of("heal"), "");
+      add(SafetyCode.HEALING_OFF, List.of("heal"), "");
     }
     for (var component : health.components()) {
       var name = component.name();
       var cause = requireNonNullElse(component.errorMessage(), "see the log");
       if (component.condition() == ComponentHealth.Condition.UNHEALTHY) {
-        add("component-failed", List.of(name), cause);
+        add(SafetyCode.COMPONENT_FAILED, List.of(name), cause);
       } else if (component.isImpaired() && !explained.contains(name)) {
-        var code = name.equals("cluster") ? "cluster-at-risk" : "component-degraded";
+        var code =
+            name.equals("cluster") ? SafetyCode.CLUSTER_AT_RISK : SafetyCode.COMPONENT_DEGRADED;
         add(code, List.of(name), cause);
       }
     }
     var database = health.database();
     if (database == null || database.pendingCheck() != null) {
-      add(database == null ? "input-missing" : "database-unchecked", List.of("the database"), "");
+      add(
+          database == null ? SafetyCode.INPUT_MISSING : SafetyCode.DATABASE_UNCHECKED,
+          List.of("the database"),
+          "");
     }
     var host = health.node() == null ? null : health.node().host();
     if (host != null && Boolean.TRUE.equals(host.dateUnconfirmed())) {
-      add("date-unconfirmed", List.of("clock"), "");
-      explained.add("DateUnconfirmed");
+      add(SafetyCode.DATE_UNCONFIRMED, List.of("clock"), "");
     }
-    addSharedHardware(lead.equals(EMPTY) ? List.of() : health.shardOrigins());
+    addSharedHardware(lead == Lead.EMPTY ? List.of() : health.shardOrigins());
   }
 
   private void addSharedHardware(List<OriginState> origins) {
     var topology = PoolTopology.of(origins);
     if (topology.isSinglePointOfFailure()) {
       SharedDevice.findAll(origins)
-          .forEach(shared -> add("shared-device", shared.origins(), shared.device()));
+          .forEach(shared -> add(SafetyCode.SHARED_DEVICE, shared.origins(), shared.device()));
     } else if (topology.failureDomains().isShared() && !tolerance.isEmpty()) {
       tolerance += " Origins that share a disk or server count as one.";
     }
   }
 
   /// Reassures only if no damage is known, and nothing is critical or unknown.
-  public SafetyVerdict toVerdict() {
+  public SafetyVerdict verdict() {
     var worstFirst = Comparator.comparing(SafetyFinding::severity).reversed();
     var shown = findings.stream().sorted(worstFirst).limit(MAX_FINDINGS).toList();
     if (shown.isEmpty()) {
-      var summary = lead.equals(EMPTY) ? EMPTY + "." : "Your data is safe.";
+      var summary = lead == Lead.EMPTY ? lead.text + "." : "Your data is safe.";
       return new SafetyVerdict(Level.SAFE, summary, tolerance, shown);
     }
     var level = shown.getFirst().severity();
     var problem = shown.getFirst().message();
     boolean serious = level.compareTo(Level.UNKNOWN) >= 0;
-    var hedged = lead + ", but " + Character.toLowerCase(problem.charAt(0)) + problem.substring(1);
+    var hedged =
+        lead.text + ", but " + Character.toLowerCase(problem.charAt(0)) + problem.substring(1);
     return new SafetyVerdict(
         level, serious || damaged ? problem : hedged, serious ? "" : tolerance, shown);
   }

@@ -7,11 +7,11 @@ import java.util.Locale;
 import java.util.ResourceBundle;
 import java.util.stream.Collectors;
 
-/// One reason why the data is not entirely safe. `safety-findings.properties` defines the codes.
+/// One reason why the data is not entirely safe.
 ///
 /// @param subjects the first of the buckets, origins or other things that it is about
 public record SafetyFinding(
-    String code, Level severity, String message, String remedy, List<String> subjects) {
+    SafetyCode code, Level severity, String message, String remedy, List<String> subjects) {
   private static final int MAX_SUBJECTS = 100;
   private static final int MAX_NAMED = 4;
 
@@ -25,8 +25,9 @@ public record SafetyFinding(
     LOST
   }
 
-  static SafetyFinding of(String code, List<String> subjects, Object value) {
-    var parts = ResourceBundle.getBundle("safety-findings").getString(code).split(" \\| ", -1);
+  static SafetyFinding of(SafetyCode code, List<String> subjects, Object value) {
+    var parts =
+        ResourceBundle.getBundle("safety-findings").getString(code.label()).split(" \\| ", -1);
     var names = subjects.stream().limit(MAX_NAMED).collect(Collectors.joining(", "));
     int more = subjects.size() - MAX_NAMED;
     Object[] values = {

@@ -73,17 +73,18 @@ public record TreeDurability(
   public @Nullable SafetyFinding finding() {
     int copies = replicas == null ? 0 : requireNonNullElse(replicas.fewestCopies(), 0);
     int holders = replicas == null ? 0 : replicas.fewestOrigins();
-    var outage = holders > down.size() ? "tree-source-down" : "tree-incomplete";
-    var counts = new LinkedHashMap<String, Long>();
-    counts.put("tree-files-lost", unrecoverable);
-    counts.put("tree-disk-missing", (long) missingMounts.size());
-    counts.put(down.size() < origins.size() ? outage : "tree-unreachable", (long) down.size());
-    counts.put("tree-corrupt", corrupt);
-    counts.put("tree-paths-skipped", unreadable);
-    counts.put("tree-copies-missing", replicas == null ? 0 : replicas.missing());
-    counts.put("tree-conflicts", replicas == null ? 0 : replicas.conflicts());
-    counts.put("tree-not-verified", verifiedAt == null || replicas == null ? 1L : 0L);
-    counts.put("tree-single-copies", copies == 1 ? 1L : 0L);
+    var outage = holders > down.size() ? SafetyCode.TREE_SOURCE_DOWN : SafetyCode.TREE_INCOMPLETE;
+    var counts = new LinkedHashMap<SafetyCode, Long>();
+    counts.put(SafetyCode.TREE_FILES_LOST, unrecoverable);
+    counts.put(SafetyCode.TREE_DISK_MISSING, (long) missingMounts.size());
+    counts.put(
+        down.size() < origins.size() ? outage : SafetyCode.TREE_UNREACHABLE, (long) down.size());
+    counts.put(SafetyCode.TREE_CORRUPT, corrupt);
+    counts.put(SafetyCode.TREE_PATHS_SKIPPED, unreadable);
+    counts.put(SafetyCode.TREE_COPIES_MISSING, replicas == null ? 0 : replicas.missing());
+    counts.put(SafetyCode.TREE_CONFLICTS, replicas == null ? 0 : replicas.conflicts());
+    counts.put(SafetyCode.TREE_NOT_VERIFIED, verifiedAt == null || replicas == null ? 1L : 0L);
+    counts.put(SafetyCode.TREE_SINGLE_COPIES, copies == 1 ? 1L : 0L);
     counts.values().removeIf(count -> count == 0);
     var worst = counts.firstEntry();
     return worst == null ? null : SafetyFinding.of(worst.getKey(), List.of(name), worst.getValue());

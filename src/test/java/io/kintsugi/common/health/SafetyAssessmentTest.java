@@ -4,6 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.common.health.HealthSurvey.HealthSnapshot;
 import io.kintsugi.common.health.SafetyFinding.Level;
+import io.kintsugi.common.health.SafetyInputs.PoolRoom;
+import io.kintsugi.common.health.SafetyInputs.Replication;
+import io.kintsugi.common.health.SafetyInputs.Source;
 import io.kintsugi.contract.alert.Alert;
 import io.kintsugi.contract.alert.AlertSeverity;
 import io.kintsugi.contract.alert.AlertSource;
@@ -19,6 +22,7 @@ import io.kintsugi.contract.importer.ReplicationContract.SiteProgress;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRow;
 import io.kintsugi.contract.importer.ReplicationContract.SiteStatus;
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.bucket.LayoutMode;
 import io.kintsugi.contract.model.heal.OutageState;
 import io.kintsugi.contract.model.shard.ErasureLayout;
@@ -29,6 +33,7 @@ import io.kintsugi.contract.model.task.TaskSummary;
 import io.kintsugi.contract.node.DatabaseContract.DatabaseReport;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OutageContract.OriginOutage;
 import io.kintsugi.gateway.rest.RestBusStubs;
 import io.kintsugi.testing.TestPools;
@@ -49,7 +54,37 @@ import org.junit.jupiter.params.provider.CsvSource;
 public class SafetyAssessmentTest {
   private static final Instant AT = Instant.EPOCH;
 
-  private final SafetyAssessment assessment = new SafetyAssessment();
+  // The inputs of an empty, healthy store. Each test replaces some.
+  private HealthSnapshot health = health(List.of());
+  private @Nullable DurabilityReport durability = new DurabilityReport(List.of(), 0, 0, AT);
+  private List<TreeDurability> trees = List.of();
+  private HealQueueStats healQueue = new HealQueueStats(0, 0, 0, 0, 0, 0);
+  private List<OriginOutage> outages = List.of();
+  private PoolRoom pool = new PoolRoom(TestPools.ofSizes(100, 100), List.of());
+  private Replication replication = Replication.NONE;
+  private @Nullable List<Alert> alerts = List.of();
+  private List<TaskSummary> tasks = List.of();
+  private Map<Source, List<SafetyFinding>> earlierLosses = Map.of();
+
+  private static HealthSnapshot health(List<OriginState> origins) {
+    var database = new DatabaseReport(null, null);
+    return new HealthSnapshot(List.of(), List.of(), origins, List.of(), database, null, null, null);
+  }
+
+  private SafetyAssessment assess() {
+    return SafetyAssessment.of(
+        new SafetyInputs(
+            health,
+            durability,
+            trees,
+            healQueue,
+            outages,
+            pool,
+            replication,
+            alerts,
+            tasks,
+            earlierLosses));
+  }
 
   /// Returns a 4+2 bucket whose nine objects have the given number of spare shards.
   public static BucketDurability bucket(String name, int spare) {
@@ -89,11 +124,11 @@ public class SafetyAssessmentTest {
   }
 
   private void store(BucketDurability... buckets) {
-    assessment.addBuckets(new DurabilityReport(List.of(buckets), 9, 9, AT));
+    durability = new DurabilityReport(List.of(buckets), 9, 9, AT);
   }
 
   private List<String> codes() {
-    return assessment.toVerdict().findings().stream().map(SafetyFinding::code).toList();
+    return assess().verdict().findings().stream().map(each -> each.code().label()).toList();
   }
 
   @ParameterizedTest
@@ -112,8 +147,8 @@ public class SafetyAssessmentTest {
   void bucketIsJudgedByItsRedundancy(
       int spare, int uploading, @Nullable Integer nodes, Level level, String summary) {
     store(bucket("a", 2), bucket("b", spare, uploading, nodes));
-    assertThat(assessment.toVerdict().level()).isEqualTo(level);
-    assertThat(assessment.toVerdict().summary()).isEqualTo(summary);
+    assertThat(assess().verdict().level()).isEqualTo(level);
+    assertThat(assess().verdict().summary()).isEqualTo(summary);
   }
 
   @ParameterizedTest
@@ -130,11 +165,12 @@ public class SafetyAssessmentTest {
     store(bucket("a", 2));
     var all = List.of("x", "y");
     var replicas = copies == 0 ? null : new TreeDurability.Replicas(5, copies, copies, 0, 0);
-    assessment.addTree(
-        new TreeDurability(
-            "t", all, all.subList(0, down), List.of(), corrupt, lost, 0, false, AT, replicas));
+    trees =
+        List.of(
+            new TreeDurability(
+                "t", all, all.subList(0, down), List.of(), corrupt, lost, 0, false, AT, replicas));
     assertThat(codes()).containsExactly(code);
-    assertThat(assessment.toVerdict().summary()).doesNotContain("Your data");
+    assertThat(assess().verdict().summary()).doesNotContain("Your data");
   }
 
   @Test
@@ -146,29 +182,43 @@ public class SafetyAssessmentTest {
             "b", layout, 9, 9, 0, counts, AT, true, List.of(), null, null, AwaitingUpload.NONE, 9));
 
     assertThat(codes()).containsExactly("objects-concentrated");
-    assertThat(assessment.toVerdict().findings().getFirst().remedy())
+    assertThat(assess().verdict().findings().getFirst().remedy())
         .endsWith("`kintsugi buckets set b --layout auto`.");
-    assertThat(assessment.toVerdict().detail()).isEmpty();
+    assertThat(assess().verdict().detail()).isEmpty();
   }
 
   @Test
   void missingInputEndsAllReassuranceButHidesNoLoss() {
     store(bucket("a", 2));
-    assessment.add("input-missing", List.of("alerts"), "");
-    assertThat(assessment.toVerdict().summary()).isEqualTo("The state of alerts is unknown.");
-    assertThat(assessment.toVerdict().detail()).isEmpty();
+    alerts = null;
+    assertThat(assess().verdict().summary()).isEqualTo("The state of alerts is unknown.");
+    assertThat(assess().verdict().detail()).isEmpty();
 
-    assessment.addHealQueue(new HealQueueStats(0, 0, 0, 2, 0, 0));
-    assertThat(assessment.toVerdict().level()).isEqualTo(Level.LOST);
+    healQueue = new HealQueueStats(0, 0, 0, 2, 0, 0);
+    assertThat(assess().verdict().level()).isEqualTo(Level.LOST);
+  }
+
+  @Test
+  void earlierLossCountsOnlyWhileItsInputIsMissing() {
+    store(bucket("a", -1));
+    earlierLosses = assess().losses();
+
+    durability = null;
+    assertThat(codes()).containsExactly("objects-unreadable", "input-missing");
+    assertThat(assess().losses()).doesNotContainKey(Source.BUCKETS);
+
+    store(bucket("a", 2));
+    assertThat(codes()).isEmpty();
+    assertThat(assess().losses()).containsEntry(Source.BUCKETS, List.of());
   }
 
   @Test
   void sizeOfTheVerdictDoesNotFollowTheNumberOfBuckets() {
     var buckets = IntStream.range(0, 10_000).mapToObj(i -> bucket("b" + i, -1));
     store(buckets.toArray(BucketDurability[]::new));
-    assertThat(assessment.toVerdict().summary())
+    assertThat(assess().verdict().summary())
         .isEqualTo("90,000 objects cannot be read, in b0, b1, b2, b3 and 9996 more.");
-    assertThat(assessment.toVerdict().toString()).hasSizeLessThan(2_000);
+    assertThat(assess().verdict().toString()).hasSizeLessThan(2_000);
   }
 
   @ParameterizedTest
@@ -179,10 +229,9 @@ public class SafetyAssessmentTest {
     "UNHEALTHY, DOWN, origin-down",
     "DEGRADED, RETURNING, origin-unhealthy"
   })
-  void originIsJudgedByItsPresentState(HealthStatus health, OutageState outage, String code) {
-    assessment.addOrigins(
-        List.of(RestBusStubs.origin("d", health, MarkerState.OURS)),
-        List.of(new OriginOutage("d", outage, AT, null)));
+  void originIsJudgedByItsPresentState(HealthStatus status, OutageState outage, String code) {
+    health = health(List.of(RestBusStubs.origin("d", status, MarkerState.OURS)));
+    outages = List.of(new OriginOutage("d", outage, AT, null));
     assertThat(String.join(" ", codes())).isEqualTo(code);
   }
 
@@ -199,13 +248,14 @@ public class SafetyAssessmentTest {
 
   @Test
   void poolWithTooFewOriginsIsNotCalledFull() {
-    assessment.addPool(
-        TestPools.ofSizes(100, 100),
-        List.of(
-            TestPools.bucket("a", "3+2", LayoutMode.FIXED, 1),
-            TestPools.bucket("b", "1+1", LayoutMode.FIXED, 1)));
+    pool =
+        new PoolRoom(
+            TestPools.ofSizes(100, 100),
+            List.of(
+                TestPools.bucket("a", "3+2", LayoutMode.FIXED, 1),
+                TestPools.bucket("b", "1+1", LayoutMode.FIXED, 1)));
     assertThat(codes()).containsExactly("pool-unwritable");
-    assertThat(assessment.toVerdict().summary()).endsWith("to accept writes to a.");
+    assertThat(assess().verdict().summary()).endsWith("to accept writes to a.");
   }
 
   @Test
@@ -213,19 +263,20 @@ public class SafetyAssessmentTest {
     var scanner = ComponentHealth.healthy("scanner", AT).withWarning("late");
     var database = new DatabaseReport(null, "Checking the pages");
     var stopped = RestBusStubs.policies(RunState.STOPPED);
-    assessment.addTasks(List.of(TaskSummary.of(TaskKind.DRAIN, "d", TaskState.PAUSED, null)));
-    assessment.addHealth(
+    tasks = List.of(TaskSummary.of(TaskKind.DRAIN, "d", TaskState.PAUSED, null));
+    health =
         new HealthSnapshot(
-            List.of(scanner), List.of(), List.of(), List.of(), database, null, stopped, null));
-    assessment.addPool(
-        TestPools.of(TestPools.disk("a", 100, 99), TestPools.disk("b", 100, 99)), List.of());
+            List.of(scanner), List.of(), List.of(), List.of(), database, null, stopped, null);
+    pool =
+        new PoolRoom(
+            TestPools.of(TestPools.disk("a", 100, 99), TestPools.disk("b", 100, 99)), List.of());
     assertThat(codes())
         .containsExactly(
             "pool-full",
             "healing-stopped",
             "component-degraded",
-            "tasks-paused",
-            "database-unchecked");
+            "database-unchecked",
+            "tasks-paused");
   }
 
   @ParameterizedTest
@@ -242,21 +293,23 @@ public class SafetyAssessmentTest {
       @Nullable Integer lagSeconds,
       @Nullable SiteProblemCode code,
       String expected) {
-    assessment.addReplication(site(role, lagSeconds, code));
+    replication = new Replication(site(role, lagSeconds, code), List.of());
     assertThat(String.join(" ", codes())).isEqualTo(expected);
-    assertThat(assessment.toVerdict().toString()).doesNotContain("text of the peer");
+    assertThat(assess().verdict().toString()).doesNotContain("text of the peer");
   }
 
   @Test
   void everyFindingHasItsTextsAndIsDocumented() throws IOException {
     var rows = Files.readAllLines(Path.of("docs/reference/safety.md"));
-    for (var code : ResourceBundle.getBundle("safety-findings").keySet()) {
+    assertThat(ResourceBundle.getBundle("safety-findings").keySet())
+        .containsExactlyInAnyOrderElementsOf(LabeledEnum.labels(SafetyCode.class));
+    for (var code : SafetyCode.values()) {
       var finding = SafetyFinding.of(code, List.of("a"), 1);
       assertThat(finding.message()).matches("[A-Z1][^{]*\\.");
       assertThat(finding.remedy()).isNotBlank().doesNotContain("{");
       assertThat(rows)
           .filteredOn(row -> row.startsWith("| `" + finding.severity().label()))
-          .anyMatch(row -> row.contains("`" + code + "`"));
+          .anyMatch(row -> row.contains("`" + code.label() + "`"));
     }
   }
 
@@ -286,9 +339,10 @@ public class SafetyAssessmentTest {
             null,
             null,
             null);
-    assessment.addPool(
-        TestPools.of(TestPools.disk("a", 100, 99), TestPools.disk("b", 100, 99)), List.of());
-    assessment.addAlerts(List.of(alert));
+    pool =
+        new PoolRoom(
+            TestPools.of(TestPools.disk("a", 100, 99), TestPools.disk("b", 100, 99)), List.of());
+    alerts = List.of(alert);
     assertThat(codes()).containsExactly("pool-full");
   }
 }

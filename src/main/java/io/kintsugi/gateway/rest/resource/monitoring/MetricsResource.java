@@ -152,7 +152,7 @@ public record MetricsResource(Vertx vertx, RuntimeEnvironment env) {
     for (var finding : verdict.findings()) {
       series.add(
           "kintsugi_safety_finding{code=\"%s\",severity=\"%s\"} 1\n"
-              .formatted(finding.code(), finding.severity().label()));
+              .formatted(finding.code().label(), finding.severity().label()));
     }
     return """
     # HELP kintsugi_safety_level 0 safe, 1 info, 2 warning, 3 unknown, 4 critical, 5 lost

@@ -1,12 +1,14 @@
 package io.kintsugi.gateway.rest.resource.monitoring;
 
-import static java.util.Objects.requireNonNullElse;
-
 import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.common.health.HealthSurvey.HealthSnapshot;
 import io.kintsugi.common.health.SafetyAssessment;
 import io.kintsugi.common.health.SafetyAssessment.SafetyVerdict;
 import io.kintsugi.common.health.SafetyFinding;
+import io.kintsugi.common.health.SafetyInputs;
+import io.kintsugi.common.health.SafetyInputs.PoolRoom;
+import io.kintsugi.common.health.SafetyInputs.Replication;
+import io.kintsugi.common.health.SafetyInputs.Source;
 import io.kintsugi.contract.alert.AlertContract;
 import io.kintsugi.contract.alert.AlertContract.ListAlerts;
 import io.kintsugi.contract.alert.AlertState;
@@ -32,11 +34,10 @@ import io.kintsugi.gateway.rest.resource.tree.TreeMaintenanceResource;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.shareddata.Shareable;
-import java.util.ArrayList;
+import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 
 /// Fetches the inputs of one [SafetyAssessment] in parallel. None of them reads objects, and one
 /// that fails or is late becomes a finding.
@@ -46,8 +47,6 @@ final class SafetySurvey {
       new ListAlerts(AlertState.FIRING, null, null, null, null, null, null, null, 200);
 
   private final RuntimeEnvironment env;
-  private final SafetyAssessment assessment = new SafetyAssessment();
-  private final List<String> missing = new ArrayList<>();
 
   /// What each input last reported as lost, to any instance of the verticle.
   private final Map<String, KnownLosses> knownLosses;
@@ -66,59 +65,56 @@ final class SafetySurvey {
     var down = request(OutageContract.GET_OUTAGES, new GetOutages()).map(all -> all.origins());
     var space = request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
     var layouts = request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.ONE_PER_LAYOUT));
-    var pool = Future.all(space, layouts).map(_ -> new PoolCapacity(space.result()));
-    var alerts = request(AlertContract.LIST_ALERTS, FIRING);
+    var pool =
+        Future.all(space, layouts)
+            .map(_ -> new PoolRoom(new PoolCapacity(space.result()), layouts.result().buckets()));
+    var alerts = request(AlertContract.LIST_ALERTS, FIRING).map(page -> page.alerts());
     var tasks = limit(new TaskCollector(env).collectScansAndJobs());
     var site = limit(fetchReplication());
     return Future.join(List.of(health, report, trees, queue, down, pool, alerts, tasks, site))
         .otherwiseEmpty()
         .map(_ -> {
-          var snapshot = health.result();
-          use("buckets", report, assessment::addBuckets);
-          if (trees.succeeded() || snapshot.has("trees")) {
-            use("trees", trees, all -> all.forEach(assessment::addTree));
-          }
-          use("the heal queue", queue, assessment::addHealQueue);
-          assessment.addOrigins(snapshot.origins(), requireNonNullElse(down.result(), List.of()));
-          assessment.addHealth(snapshot);
-          use("free space", pool, found -> assessment.addPool(found, layouts.result().buckets()));
-          use("replication", site, Runnable::run);
-          use("alerts", alerts, page -> assessment.addAlerts(page.alerts()));
-          use("tasks", tasks, assessment::addTasks);
-          use("outages", down, _ -> {});
-          assessment.add("input-missing", missing, "");
-          return assessment.toVerdict();
+          var inputs =
+              new SafetyInputs(
+                  health.result(),
+                  report.result(),
+                  trees.result(),
+                  queue.result(),
+                  down.result(),
+                  pool.result(),
+                  site.result(),
+                  alerts.result(),
+                  tasks.result(),
+                  recallLosses());
+          var assessment = SafetyAssessment.of(inputs);
+          assessment
+              .losses()
+              .forEach((source, lost) -> knownLosses.put(source.name(), new KnownLosses(lost)));
+          return assessment.verdict();
         });
   }
 
-  /// Returns the rule to apply. Asks the catalog first, so that the verdict of a store that has
-  /// never replicated does not depend on the optional import service.
-  private Future<Runnable> fetchReplication() {
+  private Map<Source, List<SafetyFinding>> recallLosses() {
+    var losses = new EnumMap<Source, List<SafetyFinding>>(Source.class);
+    knownLosses.forEach((name, known) -> losses.put(Source.valueOf(name), known.findings()));
+    return losses;
+  }
+
+  /// Asks the catalog first, so that the verdict of a store that has never replicated does not
+  /// depend on the optional import service.
+  private Future<Replication> fetchReplication() {
     return request(ReplicationContract.GET_SITE_ROW, new GetSite())
         .compose(stored -> {
           if (stored.row() == null) {
-            return Future.<Runnable>succeededFuture(() -> {});
+            return Future.succeededFuture(Replication.NONE);
           }
           var status = request(ReplicationContract.GET_SITE_STATUS, new GetSite());
-          var kept = request(KeptVersionContract.LIST_KEPT, new ListKept(null, 0, 1));
-          Runnable rule =
-              () -> {
-                assessment.addReplication(status.result());
-                var buckets = kept.result().versions().stream().map(KeptVersion::bucket);
-                assessment.add("versions-kept", buckets.toList(), "");
-              };
-          return Future.all(status, kept).map(rule);
+          var keptIn =
+              request(KeptVersionContract.LIST_KEPT, new ListKept(null, 0, 1))
+                  .map(kept -> kept.versions().stream().map(KeptVersion::bucket).toList());
+          return Future.all(status, keptIn)
+              .map(_ -> new Replication(status.result(), keptIn.result()));
         });
-  }
-
-  private <T> void use(String name, Future<T> input, Consumer<T> rule) {
-    if (input.succeeded()) {
-      var losses = assessment.collectLosses(() -> rule.accept(input.result()));
-      knownLosses.put(name, new KnownLosses(losses));
-    } else {
-      missing.add(name);
-      assessment.addAll(knownLosses.getOrDefault(name, new KnownLosses(List.of())).findings());
-    }
   }
 
   private <Q extends Record, A extends Record> Future<A> request(RpcMethod<Q, A> call, Q request) {

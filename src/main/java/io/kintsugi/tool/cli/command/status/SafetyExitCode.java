@@ -1,6 +1,8 @@
 package io.kintsugi.tool.cli.command.status;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.common.health.SafetyCode;
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.tool.cli.command.CommandContext;
 import io.kintsugi.tool.cli.output.TaskPoller;
 import java.util.Collections;
@@ -13,15 +15,15 @@ import java.util.function.Supplier;
 /// The level alone does not decide: a bucket without parity is `critical` even when it is healthy.
 public final class SafetyExitCode {
   private static final int MAX_ATTEMPTS = 4;
-  private static final Set<String> REDUNDANCY_USED_UP =
+  private static final Set<SafetyCode> REDUNDANCY_USED_UP =
       Set.of(
-          "objects-without-spare",
-          "objects-concentrated",
-          "tree-incomplete",
-          "tree-disk-missing",
-          "tree-unreachable");
-  private static final Set<String> FAILED =
-      Set.of("component-failed", "pool-full", "pool-unwritable");
+          SafetyCode.OBJECTS_WITHOUT_SPARE,
+          SafetyCode.OBJECTS_CONCENTRATED,
+          SafetyCode.TREE_INCOMPLETE,
+          SafetyCode.TREE_DISK_MISSING,
+          SafetyCode.TREE_UNREACHABLE);
+  private static final Set<SafetyCode> FAILED =
+      Set.of(SafetyCode.COMPONENT_FAILED, SafetyCode.POOL_FULL, SafetyCode.POOL_UNWRITABLE);
 
   private SafetyExitCode() {}
 
@@ -37,11 +39,11 @@ public final class SafetyExitCode {
   }
 
   private static boolean mayBeLate(JsonNode health) {
-    return codesOf(health).contains("input-missing") && !hasFailedComponent(health);
+    return codesOf(health).contains(SafetyCode.INPUT_MISSING) && !hasFailedComponent(health);
   }
 
   static boolean hasFailedComponent(JsonNode health) {
-    return codesOf(health).contains("component-failed");
+    return codesOf(health).contains(SafetyCode.COMPONENT_FAILED);
   }
 
   public static boolean isDataLost(JsonNode health) {
@@ -62,7 +64,10 @@ public final class SafetyExitCode {
         : otherwise;
   }
 
-  private static List<String> codesOf(JsonNode health) {
-    return health.path("safety").findValuesAsText("code");
+  /// Leaves out the codes of later releases.
+  private static List<SafetyCode> codesOf(JsonNode health) {
+    return health.path("safety").findValuesAsText("code").stream()
+        .flatMap(label -> LabeledEnum.find(SafetyCode.class, label).stream())
+        .toList();
   }
 }
