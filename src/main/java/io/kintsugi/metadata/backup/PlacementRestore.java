@@ -21,9 +21,9 @@ import io.vertx.core.json.JsonObject;
 /// the risks, and the gate decides when the step runs.
 final class PlacementRestore {
   /// The settings with their defaults filled in.
-  private record Placement(
+  record Placement(
       ErasureLayout layout,
-      LayoutMode mode,
+      LayoutMode layoutMode,
       PlacementStrategy strategy,
       String onShortage,
       RemoteWritePolicy remoteWrites) {
@@ -41,7 +41,7 @@ final class PlacementRestore {
     }
 
     Placement withLayout(ErasureLayout value) {
-      return new Placement(value, mode, strategy, onShortage, remoteWrites);
+      return new Placement(value, layoutMode, strategy, onShortage, remoteWrites);
     }
 
     BucketLayout toBucketLayout() {
@@ -51,7 +51,7 @@ final class PlacementRestore {
     JsonObject toJson() {
       return new JsonObject()
           .put("layout", layout.toString())
-          .put("layout_mode", mode.label())
+          .put("layout_mode", layoutMode.label())
           .put("strategy", strategy.label())
           .put("on_shortage", onShortage)
           .put("remote_writes", remoteWrites.mode().label())
@@ -71,7 +71,7 @@ final class PlacementRestore {
     var saved = Placement.parse(savedText);
     var present = Placement.parse(presentText);
     var target = saved;
-    if (saved.mode() == LayoutMode.AUTO && present.mode() == LayoutMode.AUTO) {
+    if (saved.layoutMode() == LayoutMode.AUTO && present.layoutMode() == LayoutMode.AUTO) {
       target = saved.withLayout(present.layout());
       if (!target.equals(saved)) {
         plan.keep(describe(bucket, saved, target), "an automatic layout follows the pool");
@@ -99,7 +99,7 @@ final class PlacementRestore {
     var change =
         new UpdateBucket(
             bucket,
-            target.mode() == LayoutMode.AUTO && present.mode() == LayoutMode.AUTO
+            target.layoutMode() == LayoutMode.AUTO && present.layoutMode() == LayoutMode.AUTO
                 ? null
                 : target.layout(),
             null,
@@ -110,7 +110,7 @@ final class PlacementRestore {
             null,
             new RemoteWritesChange(
                 target.remoteWrites().mode(), target.remoteWrites().maxBacklogBytes()),
-            target.mode(),
+            target.layoutMode(),
             accepted.contains(Risk.LOWER_PROTECTION),
             null);
     plan.restoreIndependently(
