@@ -74,6 +74,8 @@ final class OriginFileAudit {
     }
   }
 
+  /// What an audit has found.
+  ///
   /// @param orphans number of unreferenced files that GC can delete
   record Result(List<String> leakedFiles, int orphans) {}
 
