@@ -3,6 +3,7 @@ package io.kintsugi.contract.tree;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.bucket.BucketEventType;
 import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
@@ -10,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Catalog RPCs for the S3 metadata of keys in trees, which plain files cannot store.
 public final class CatalogTreeObjectContract {
-  /// Returns the stored metadata of at most 20,000 keys, and that of their open write intents.
+  /// Returns the metadata and the write intents of at most 20,000 keys, as of one moment.
   public static final RpcMethod<FindTreeObjects, TreeObjects> FIND_TREE_OBJECTS =
       new RpcMethod<>(
           "catalog.call.find-tree-objects.v1", FindTreeObjects.class, TreeObjects.class);
@@ -47,9 +48,13 @@ public final class CatalogTreeObjectContract {
     }
   }
 
-  public record TreeObjects(List<TreeObject> objects) {
+  /// What the catalog has for some keys.
+  ///
+  /// @param objects the stored metadata, and that of the open intents
+  public record TreeObjects(List<TreeObject> objects, List<WriteIntent> intents) {
     public TreeObjects {
       objects = List.copyOf(objects);
+      intents = List.copyOf(intents);
     }
   }
 

@@ -39,10 +39,6 @@ public final class CatalogWriteIntentContract {
       new RpcMethod<>(
           "catalog.call.undo-write-intent.v1", UndoWriteIntent.class, EmptyResponse.class);
 
-  public static final RpcMethod<FindWriteIntents, WriteIntentList> FIND_WRITE_INTENTS =
-      new RpcMethod<>(
-          "catalog.call.find-write-intents.v1", FindWriteIntents.class, WriteIntentList.class);
-
   /// Claims, for one minute, due intents that are open or have a pending replica on one of the
   /// given origins.
   public static final RpcMethod<ClaimWriteIntents, WriteIntentList> CLAIM_WRITE_INTENTS =
@@ -150,12 +146,6 @@ public final class CatalogWriteIntentContract {
   public record UndoWriteIntent(String id, String tree, String key) {}
 
   /// Looks up at most 20,000 keys.
-  public record FindWriteIntents(String tree, List<String> keys) {
-    public FindWriteIntents {
-      keys = List.copyOf(keys);
-    }
-  }
-
   public record ClaimWriteIntents(List<String> originIds, int max) {
     public ClaimWriteIntents {
       originIds = List.copyOf(originIds);

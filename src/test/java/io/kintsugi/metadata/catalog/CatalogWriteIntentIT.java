@@ -13,11 +13,13 @@ import io.kintsugi.contract.tree.CatalogTreeContract;
 import io.kintsugi.contract.tree.CatalogTreeContract.DropTree;
 import io.kintsugi.contract.tree.CatalogTreeContract.FileName;
 import io.kintsugi.contract.tree.CatalogTreeContract.FindFileRecords;
+import io.kintsugi.contract.tree.CatalogTreeContract.GetFileRoot;
 import io.kintsugi.contract.tree.CatalogTreeContract.LoadTrees;
 import io.kintsugi.contract.tree.CatalogTreeContract.SaveFileRecord;
+import io.kintsugi.contract.tree.CatalogTreeObjectContract;
+import io.kintsugi.contract.tree.CatalogTreeObjectContract.FindTreeObjects;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.ClaimWriteIntents;
-import io.kintsugi.contract.tree.CatalogWriteIntentContract.FindWriteIntents;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.IntentKind;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.ListWriteIntents;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.OpenWriteIntent;
@@ -30,8 +32,12 @@ import io.kintsugi.contract.tree.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.tree.TreeContract.PutTree;
 import io.kintsugi.contract.tree.TreeContract.Source;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.bus.RpcMethod;
+import io.vertx.core.Future;
+import java.sql.SQLException;
 import java.time.Instant;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -108,8 +114,8 @@ class CatalogWriteIntentIT {
   private List<WriteIntent> findIntents() {
     return catalog
         .call(
-            CatalogWriteIntentContract.FIND_WRITE_INTENTS,
-            new FindWriteIntents("b-1", List.of("k", "l")))
+            CatalogTreeObjectContract.FIND_TREE_OBJECTS,
+            new FindTreeObjects("b-1", List.of("k", "l")))
         .intents();
   }
 
@@ -250,6 +256,113 @@ class CatalogWriteIntentIT {
                     request(3, IntentKind.DELETED, false, unobserved(null)))
                 .code())
         .isEqualTo(FailureCode.NOT_FOUND);
+  }
+
+  private static OpenWriteIntent write(int n, String key) {
+    var replica = new PendingReplica("nas", "a/" + key, true, null, true);
+    return new OpenWriteIntent(
+        "%032x".formatted(n),
+        "b-1",
+        key,
+        IntentKind.WRITTEN,
+        CHECKSUM,
+        7,
+        true,
+        List.of(replica),
+        "node-1",
+        "now",
+        1,
+        CatalogFixture.info(7, "etag-" + key),
+        null);
+  }
+
+  private static UpdateWriteIntent completion(OpenWriteIntent write) {
+    var file = new SaveFileRecord("nas", "a/" + write.key(), OLD_FINGERPRINT, CHECKSUM);
+    return new UpdateWriteIntent(
+        write.id(), "b-1", write.key(), List.of(), List.of(file), List.of(MODIFIED), 0);
+  }
+
+  /// Holds up the first request until the others are waiting, so that they form one batch.
+  private <Q extends Record, A extends Record> List<Future<A>> sendTogether(
+      RpcMethod<Q, A> method, List<Q> requests) throws SQLException {
+    try (var connection = catalog.connect();
+        var statement = connection.createStatement()) {
+      connection.setAutoCommit(false);
+      statement.execute("LOCK TABLE tree_write_intent");
+      var all = requests.stream().map(next -> catalog.bus.request(method, next)).toList();
+      // Its response shows that the catalog has received the others.
+      catalog.call(CatalogTreeContract.GET_FILE_ROOT, new GetFileRoot("nas"));
+      connection.rollback();
+      CatalogFixture.await(Future.join(all).otherwiseEmpty());
+      return all;
+    }
+  }
+
+  @Test
+  void concurrentWritesShareTheirTransactions() throws SQLException {
+    var writes = IntStream.range(0, 20).mapToObj(n -> write(n, "k" + n)).toList();
+
+    var opened = sendTogether(CatalogWriteIntentContract.OPEN_WRITE_INTENT, writes);
+
+    assertThat(opened)
+        .map(response -> response.result().key())
+        .isEqualTo(writes.stream().map(OpenWriteIntent::key).toList());
+    assertThat(catalog.sql("SELECT count(DISTINCT xmin::text) FROM tree_write_intent"))
+        .isEqualTo(2);
+
+    var completed =
+        sendTogether(
+            CatalogWriteIntentContract.COMPLETE_WRITE_INTENT,
+            writes.stream().map(CatalogWriteIntentIT::completion).toList());
+
+    assertThat(completed).allMatch(Future::succeeded);
+    assertThat(catalog.sql("SELECT count(DISTINCT xmin::text) FROM tree_object")).isEqualTo(2);
+    assertThat(catalog.sql("SELECT count(*) FROM change WHERE kind ILIKE 'tree%'")).isEqualTo(40);
+
+    var lookups = writes.stream().map(w -> new FindTreeObjects("b-1", List.of(w.key()))).toList();
+    var found = sendTogether(CatalogTreeObjectContract.FIND_TREE_OBJECTS, lookups);
+    for (int n = 0; n < writes.size(); n++) {
+      assertThat(found.get(n).result().intents()).isEmpty();
+      assertThat(found.get(n).result().objects())
+          .map(object -> object.info().etag())
+          .containsExactly("etag-k" + n);
+    }
+  }
+
+  @Test
+  void busyKeyDoesNotFailTheOtherWritesOfItsBatch() throws SQLException {
+    var open = CatalogWriteIntentContract.OPEN_WRITE_INTENT;
+
+    var busy = sendTogether(open, List.of(write(1, "a"), write(2, "b"), write(3, "a")));
+    var twice = sendTogether(open, List.of(write(4, "c"), write(5, "d"), write(6, "d")));
+
+    assertThat(busy).map(Future::succeeded).containsExactly(true, true, false);
+    assertThat(twice).map(Future::succeeded).containsExactlyInAnyOrder(true, true, false);
+    assertThat(catalog.sql("SELECT count(*) FROM tree_write_intent")).isEqualTo(4);
+  }
+
+  @Test
+  void plansCachedForEmptyTablesDoNotScanThemOnceTheyHaveGrown() {
+    catalog.sql("ANALYZE tree_file, tree_object, tree_write_intent, expected_file");
+    long read =
+        catalog.rowsRead(
+            "tree_file",
+            () -> {
+              writeAndFind(1);
+              catalog.sql(
+                  "INSERT INTO tree_file (origin_id, path, size_bytes, modified, sha256)"
+                      + " SELECT 'nas', n, 1, '', n FROM generate_series(1, 2000) n");
+              IntStream.range(2, 8).forEach(this::writeAndFind);
+            });
+    assertThat(read).isLessThan(100);
+  }
+
+  private void writeAndFind(int n) {
+    var write = write(n, "k" + n);
+    catalog.call(CatalogWriteIntentContract.OPEN_WRITE_INTENT, write);
+    catalog.call(CatalogWriteIntentContract.COMPLETE_WRITE_INTENT, completion(write));
+    var file = new FindFileRecords(List.of(new FileName("nas", "a/k" + n)));
+    assertThat(catalog.call(CatalogTreeContract.FIND_FILE_RECORDS, file).records()).hasSize(1);
   }
 
   private long acquireLease(String holder) {

@@ -94,13 +94,14 @@ final class FakeTreeWrites {
     files.treesWithIntents =
         () -> intents.values().stream().map(WriteIntent::tree).distinct().toList();
     bus.handle(
-        CatalogWriteIntentContract.FIND_WRITE_INTENTS,
+        CatalogTreeObjectContract.FIND_TREE_OBJECTS,
         request -> {
           var outage = catalogFailure;
           return outage != null
               ? Future.failedFuture(outage)
               : Future.succeededFuture(
-                  new WriteIntentList(
+                  new TreeObjects(
+                      request.keys().stream().map(objects::get).filter(Objects::nonNull).toList(),
                       request.keys().stream().map(intents::get).filter(Objects::nonNull).toList()));
         });
     bus.handle(
@@ -118,12 +119,6 @@ final class FakeTreeWrites {
                   .toList();
           return Future.succeededFuture(new WriteIntentList(claim(due)));
         });
-    bus.handle(
-        CatalogTreeObjectContract.FIND_TREE_OBJECTS,
-        request ->
-            Future.succeededFuture(
-                new TreeObjects(
-                    request.keys().stream().map(objects::get).filter(Objects::nonNull).toList())));
     bus.handle(
         CatalogTreeObjectContract.SAVE_TREE_OBJECT,
         request -> {

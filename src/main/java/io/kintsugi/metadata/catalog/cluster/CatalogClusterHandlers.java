@@ -8,10 +8,14 @@ import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC_ONE_N
 
 import io.kintsugi.contract.catalog.CatalogClockContract;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.CheckLeaseEpoch;
 import io.kintsugi.contract.catalog.CatalogNodeContract;
 import io.kintsugi.contract.catalog.CatalogTlsContract;
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
+import io.kintsugi.metadata.catalog.db.RequestBatcher;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
+import java.util.Collections;
 
 /// Registers the methods for leases, the clock, the nodes of a cluster and the TLS identity.
 public final class CatalogClusterHandlers {
@@ -51,9 +55,14 @@ public final class CatalogClusterHandlers {
     var journaledNodes = new NodeRepository(databases.general());
     dispatcher.handle(CatalogNodeContract.RECORD_NODES, JOURNAL_ASYNC, journaledNodes::record);
     dispatcher.handle(CatalogNodeContract.DROP_NODE, JOURNAL_SYNC_ONE_NODE, journaledNodes::drop);
+    // Every change of a file in a tree is checked. A batch starts after its requests have arrived.
+    var epochChecks =
+        new RequestBatcher<CheckLeaseEpoch, EmptyResponse>((_, same) ->
+            LeaseRepository.checkEpoch(databases.lookups(), same.getFirst())
+                .map(response -> Collections.nCopies(same.size(), response)));
     dispatcher.handle(
         CatalogLeaseContract.CHECK_LEASE_EPOCH,
         IGNORE_FENCE,
-        request -> LeaseRepository.checkEpoch(databases.general(), request));
+        request -> epochChecks.submit(request.epoch() + "/" + request.name(), request));
   }
 }

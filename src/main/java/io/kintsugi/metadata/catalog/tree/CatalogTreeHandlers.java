@@ -31,7 +31,7 @@ public final class CatalogTreeHandlers {
         JOURNAL_SYNC,
         request -> dispatcher.invalidateDocuments(request.name(), trees.drop(request)));
     dispatcher.handle(CatalogTreeContract.LOAD_TREES, CHECK_FENCE, trees::load);
-    var files = new FileMetadataRepository(databases.general());
+    var files = new FileMetadataRepository(databases);
     dispatcher.handle(CatalogTreeContract.FIND_FILE_RECORDS, CHECK_FENCE, files::find);
     var changeLog = dispatcher.changeLog();
     dispatcher.handle(
@@ -81,12 +81,11 @@ public final class CatalogTreeHandlers {
   }
 
   private static void registerWrites(CatalogDispatcher dispatcher, CatalogDatabases databases) {
-    var treeObjects = new TreeObjectRepository(databases.general());
+    var treeObjects = new TreeObjectRepository(databases);
     dispatcher.handle(CatalogTreeObjectContract.FIND_TREE_OBJECTS, CHECK_FENCE, treeObjects::find);
     dispatcher.handle(CatalogTreeObjectContract.SAVE_TREE_OBJECT, JOURNAL_SYNC, treeObjects::save);
     var intents = new WriteIntentRepository(databases.general());
     dispatcher.handle(CatalogWriteIntentContract.OPEN_WRITE_INTENT, CHECK_FENCE, intents::open);
-    dispatcher.handle(CatalogWriteIntentContract.FIND_WRITE_INTENTS, CHECK_FENCE, intents::find);
     dispatcher.handle(CatalogWriteIntentContract.CLAIM_WRITE_INTENTS, CHECK_FENCE, intents::claim);
     dispatcher.handle(
         CatalogWriteIntentContract.RELEASE_WRITE_INTENTS, CHECK_FENCE, intents::release);

@@ -21,6 +21,7 @@ import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.TreeChanges.StoredFingerprint;
 import io.kintsugi.core.changelog.TreeChanges.TreeFileSaved;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
+import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
@@ -30,7 +31,9 @@ import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.SqlConnection;
 import java.time.Instant;
 import java.time.ZoneOffset;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -67,26 +70,49 @@ public final class FileMetadataRepository {
       """
           + COLUMNS;
 
-  private final Database db;
+  /// The lateral subquery forces an index lookup per file, even in a plan for an empty table.
+  private static final String FIND =
+      """
+      SELECT %s FROM unnest($1::text[], $2::text[]) AS u(origin_id, path)
+        LEFT JOIN LATERAL (SELECT * FROM tree_file
+                            WHERE origin_id = u.origin_id AND path = u.path OFFSET 0) f ON true
+       WHERE CASE WHEN (f.origin_id, f.path) = (u.origin_id, u.path) THEN true
+             ELSE (SELECT report_lost_row('tree_file') FROM expected_file e
+                    WHERE e.origin_id = u.origin_id AND e.path = u.path) END
+      """
+          .formatted(COLUMNS);
 
-  public FileMetadataRepository(Database db) {
-    this.db = db;
+  private final Database db;
+  private final Database lookups;
+  private final BatchedLookup<FileName, FileRecord> recordLookup;
+
+  FileMetadataRepository(CatalogDatabases databases) {
+    db = databases.general();
+    lookups = databases.lookups();
+    recordLookup = new BatchedLookup<>(databases, (pool, _, files) -> readRecords(pool, files));
   }
 
   public Future<FileRecords> find(FindFileRecords request) {
     CatalogErrors.requireAtMost(MAX_FILES, request.files(), "files");
-    var storable = request.files().stream().filter(file -> SqlIds.isStorable(file.path())).toList();
+    var storable =
+        request.files().stream()
+            .filter(file -> SqlIds.isStorable(file.originId()) && SqlIds.isStorable(file.path()))
+            .toList();
+    return recordLookup.find("", storable).map(FileRecords::new);
+  }
+
+  private static Future<Map<FileName, FileRecord>> readRecords(Database db, List<FileName> files) {
     return db.query(
-            "SELECT "
-                + COLUMNS
-                + " FROM unnest($1::text[], $2::text[]) AS u(origin_id, path)"
-                + " LEFT JOIN tree_file f ON f.origin_id = u.origin_id AND f.path = u.path"
-                + " WHERE CASE WHEN (f.origin_id, f.path) = (u.origin_id, u.path) THEN true"
-                + " ELSE (SELECT report_lost_row('tree_file') FROM expected_file e"
-                + " WHERE e.origin_id = u.origin_id AND e.path = u.path) END",
-            storable.stream().map(FileName::originId).toArray(String[]::new),
-            storable.stream().map(FileName::path).toArray(String[]::new))
-        .map(rows -> new FileRecords(SqlRows.map(rows, FileMetadataRepository::toFileRecord)));
+            FIND,
+            files.stream().map(FileName::originId).toArray(String[]::new),
+            files.stream().map(FileName::path).toArray(String[]::new))
+        .map(rows -> {
+          var found = new HashMap<FileName, FileRecord>();
+          for (var record : SqlRows.map(rows, FileMetadataRepository::toFileRecord)) {
+            found.put(new FileName(record.originId(), record.path()), record);
+          }
+          return found;
+        });
   }
 
   static FileRecord toFileRecord(Row row) {
@@ -161,17 +187,18 @@ public final class FileMetadataRepository {
     SqlIds.requireText("path", path);
     var lock =
         "SELECT " + COLUMNS + " FROM tree_file f WHERE origin_id = $1 AND path = $2 FOR UPDATE";
-    return db.inTransaction(tx ->
-        Database.run(tx, lock, originId, path)
-            .compose(rows -> {
-              var previous = rows.size() == 0 ? null : toFileRecord(rows.iterator().next());
-              return update
-                  .apply(tx, previous)
-                  .compose(saved ->
-                      previous != null && differsOnlyInAge(previous, saved)
-                          ? Future.succeededFuture(saved)
-                          : journal(tx, List.of(saved)).map(saved));
-            }));
+    return db.withGenericPlans()
+        .inTransaction(tx ->
+            Database.run(tx, lock, originId, path)
+                .compose(rows -> {
+                  var previous = rows.size() == 0 ? null : toFileRecord(rows.iterator().next());
+                  return update
+                      .apply(tx, previous)
+                      .compose(saved ->
+                          previous != null && differsOnlyInAge(previous, saved)
+                              ? Future.succeededFuture(saved)
+                              : journal(tx, List.of(saved)).map(saved));
+                }));
   }
 
   private static boolean differsOnlyInAge(FileRecord a, FileRecord b) {
@@ -181,7 +208,7 @@ public final class FileMetadataRepository {
         && a.mismatch() == b.mismatch();
   }
 
-  /// Replaces a file's record. The caller must [#journal] the result.
+  /// Replaces a file's record. The caller must pass the result to [#addChange].
   ///
   /// @param verified null for now
   static Future<FileRecord> putIntact(
@@ -224,10 +251,14 @@ public final class FileMetadataRepository {
   }
 
   /// Appends records to the change log. It locks the sequence counter, so it must come last.
-  static Future<?> journal(SqlConnection tx, List<FileRecord> records) {
+  private static Future<?> journal(SqlConnection tx, List<FileRecord> records) {
     var sequencer = new ChangeSequencer();
-    records.forEach(record -> sequencer.addChange(ChangeKind.TREE_FILE_SAVED, toChange(record)));
+    records.forEach(record -> addChange(sequencer, record));
     return sequencer.isEmpty() ? Future.succeededFuture() : sequencer.append(tx);
+  }
+
+  static void addChange(ChangeSequencer changes, FileRecord record) {
+    changes.addChange(ChangeKind.TREE_FILE_SAVED, toChange(record));
   }
 
   private static TreeFileSaved toChange(FileRecord record) {
@@ -252,7 +283,8 @@ public final class FileMetadataRepository {
   }
 
   public Future<BlockChecksums> getBlockChecksums(GetBlockChecksums request) {
-    return db.query(
+    return lookups
+        .query(
             "SELECT encode(substr(block_checksums, $2, $3), 'hex') FROM tree_file"
                 + " WHERE sha256 = $1 AND block_checksums IS NOT NULL LIMIT 1",
             request.sha256(),

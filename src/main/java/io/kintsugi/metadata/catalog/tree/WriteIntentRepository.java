@@ -6,9 +6,7 @@ import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
-import io.kintsugi.contract.tree.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.ClaimWriteIntents;
-import io.kintsugi.contract.tree.CatalogWriteIntentContract.FindWriteIntents;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.IntentKind;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.ListWriteIntents;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.OpenWriteIntent;
@@ -21,7 +19,6 @@ import io.kintsugi.contract.tree.CatalogWriteIntentContract.WriteIntentList;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.TreeChanges.IntentCompleted;
 import io.kintsugi.core.changelog.TreeChanges.IntentRetained;
@@ -42,6 +39,8 @@ import io.vertx.sqlclient.SqlConnection;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -51,7 +50,6 @@ import org.jspecify.annotations.Nullable;
 /// An intent that is still pending when its request ends is journaled. Otherwise, after losing the
 /// catalog, a deleted file could reappear when its origin returns.
 public final class WriteIntentRepository {
-  private static final int MAX_KEYS = 20_000;
   private static final int MAX_PAGE_SIZE = 1000;
 
   /// Both leases exceed the time a node works on an intent.
@@ -59,16 +57,30 @@ public final class WriteIntentRepository {
 
   private static final String CLAIM_LEASE = "interval '1 minute'";
 
-  private static final String COLUMNS =
+  static final String COLUMNS =
       "intent_id, tree, key, kind, sha256, size_bytes, created_at, open, pending_replicas::text,"
           + " prior::text";
 
   private static final String OUTCOME_COLUMNS =
       "kind, pending_replicas ->> 'object' AS object, pending_replicas ->> 'event' AS event";
 
-  /// Serializes operations on one key.
-  private static final String LOCK_KEY =
-      "SELECT pg_advisory_xact_lock(hashtextextended($1 || '/' || $2, 11))";
+  /// Serializes operations on each key. A fixed order keeps batches from deadlocking.
+  private static final String LOCK_KEYS =
+      """
+      SELECT pg_advisory_xact_lock(id) FROM (
+        SELECT hashtextextended($1::text || '/' || key, 11) AS id FROM unnest($2::text[]) key
+         ORDER BY id OFFSET 0) ordered
+      """;
+
+  /// Has no row if the tree does not exist.
+  private static final String FIND_EXISTING =
+      """
+      SELECT w.* FROM tree t LEFT JOIN (unnest($2::text[]) AS u(wanted) CROSS JOIN LATERAL (
+        SELECT %s, due > now() FROM tree_write_intent
+         WHERE tree = $1 AND key = u.wanted OFFSET 0) w) ON true
+       WHERE t.name = $1
+      """
+          .formatted(COLUMNS);
 
   private static final String OPEN =
       "INSERT INTO tree_write_intent (tree, key, intent_id, kind, sha256, size_bytes, open,"
@@ -116,59 +128,73 @@ public final class WriteIntentRepository {
   private record ExistingIntent(WriteIntent intent, @Nullable String undoJson) {}
 
   private final Database db;
+  private final BatchedTransaction<OpenWriteIntent, WriteIntent> openings;
+  private final BatchedTransaction<UpdateWriteIntent, EmptyResponse> completions;
 
   public WriteIntentRepository(Database db) {
-    this.db = db;
+    this.db = db.withGenericPlans();
+    openings =
+        new BatchedTransaction<>(this.db, OpenWriteIntent::key, WriteIntentRepository::openAll);
+    completions =
+        new BatchedTransaction<>(
+            this.db, UpdateWriteIntent::key, WriteIntentRepository::completeAll);
   }
 
   public Future<WriteIntent> open(OpenWriteIntent request) {
     SqlIds.requireKey(request.key());
     request.pendingReplicas().forEach(replica -> SqlIds.requireText("path", replica.path()));
-    return db.inTransaction(tx ->
+    return openings.submit(request.epoch() + "/" + request.tree(), request);
+  }
+
+  /// @param requests have the same tree and epoch
+  private static Future<List<WriteIntent>> openAll(
+      SqlConnection tx, List<OpenWriteIntent> requests) {
+    var tree = requests.getFirst().tree();
+    var keys = requests.stream().map(OpenWriteIntent::key).toArray(String[]::new);
+    var leased =
         LeaseRepository.requireNoTakeover(
-                tx, CatalogLeaseContract.TREE_WRITER_LEASE, request.epoch())
-            .compose(_ -> Database.run(tx, LOCK_KEY, request.tree(), request.key()))
-            .compose(_ -> Database.run(tx, "SELECT FROM tree WHERE name = $1", request.tree()))
-            .compose(rows -> {
-              if (rows.size() == 0) {
-                throw CatalogErrors.bucketNotFound(request.tree());
-              }
-              return findExisting(tx, request);
-            })
-            .compose(existing -> upsert(tx, request, existing)));
+            tx, CatalogLeaseContract.TREE_WRITER_LEASE, requests.getFirst().epoch());
+    var locked = Database.run(tx, LOCK_KEYS, tree, keys);
+    var found = Database.run(tx, FIND_EXISTING, tree, keys);
+    return leased
+        .compose(_ -> locked)
+        .compose(_ -> found)
+        .compose(rows -> {
+          if (rows.size() == 0) {
+            throw CatalogErrors.bucketNotFound(tree);
+          }
+          var rowsByKey = new HashMap<String, Row>();
+          for (var row : rows) {
+            if (row.getUUID("intent_id") != null) {
+              rowsByKey.put(row.getString("key"), row);
+            }
+          }
+          return BatchedTransaction.forEach(
+              requests,
+              request -> upsert(tx, request, toExisting(rowsByKey.get(request.key()), request)));
+        });
   }
 
   /// Returns the key's intent or null. Fails with CONFLICT if it cannot be replaced yet.
-  private static Future<@Nullable ExistingIntent> findExisting(
-      SqlConnection tx, OpenWriteIntent request) {
-    return Database.run(
-            tx,
-            "SELECT "
-                + COLUMNS
-                + ", due > now() FROM tree_write_intent WHERE tree = $1 AND key = $2",
-            request.tree(),
-            request.key())
-        .map(rows -> {
-          if (rows.size() == 0) {
-            return null;
-          }
-          var row = rows.iterator().next();
-          var intent = toIntent(row);
-          // Never replace an open intent with another open one: if that failed too, the key's
-          // previous state would be unknown.
-          boolean busy = row.getBoolean(10) || request.open();
-          if (intent.open() && busy && !intent.id().equals(request.id())) {
-            throw KintsugiException.conflict(
-                "Another write to key " + request.key() + " is in progress. Try again.",
-                FailureReason.KEY_BUSY);
-          }
-          // An open intent may not have taken effect, so an undo restores its predecessor.
-          return new ExistingIntent(
-              intent,
-              intent.open()
-                  ? row.getString(9)
-                  : JsonCodec.encodeToString(StoredTreeMapper.toStored(intent)));
-        });
+  private static @Nullable ExistingIntent toExisting(@Nullable Row row, OpenWriteIntent request) {
+    if (row == null) {
+      return null;
+    }
+    var intent = toIntent(row);
+    // Never replace an open intent with another open one: if that failed too, the key's
+    // previous state would be unknown.
+    boolean busy = row.getBoolean(10) || request.open();
+    if (intent.open() && busy && !intent.id().equals(request.id())) {
+      throw KintsugiException.conflict(
+          "Another write to key " + request.key() + " is in progress. Try again.",
+          FailureReason.KEY_BUSY);
+    }
+    // An open intent may not have taken effect, so an undo restores its predecessor.
+    return new ExistingIntent(
+        intent,
+        intent.open()
+            ? row.getString(9)
+            : JsonCodec.encodeToString(StoredTreeMapper.toStored(intent)));
   }
 
   private static Future<WriteIntent> upsert(
@@ -219,8 +245,8 @@ public final class WriteIntentRepository {
   ///
   /// @param intent a row with the intent's `kind`, and its `object` and `event` before this update.
   ///   Only the first update finds them, so a replay causes no second event.
-  private static Future<EmptyResponse> saveObject(
-      SqlConnection tx, UpdateWriteIntent request, Row intent) {
+  private static Future<Void> saveObject(
+      SqlConnection tx, ChangeSequencer changes, UpdateWriteIntent request, Row intent) {
     var json = intent.getString("object");
     StoredTreeObject object = null;
     if (json != null) {
@@ -229,10 +255,12 @@ public final class WriteIntentRepository {
           new StoredTreeObject(
               request.key(), pending.info(), pending.sha256(), request.publishedTimes(), false);
     } else if (!intent.getString("kind").equals(IntentKind.DELETED.toString())) {
-      return Future.succeededFuture(new EmptyResponse());
+      return Future.succeededFuture();
     }
     return TreeObjectRepository.save(
-        tx, new TreeObjectSaved(request.tree(), request.key(), object, intent.getString("event")));
+        tx,
+        changes,
+        new TreeObjectSaved(request.tree(), request.key(), object, intent.getString("event")));
   }
 
   /// Adds the last known fingerprint to unobserved replicas, and deletes the recent checksums of
@@ -292,44 +320,54 @@ public final class WriteIntentRepository {
   }
 
   public Future<EmptyResponse> complete(UpdateWriteIntent request) {
-    return db.inTransaction(tx ->
-        Database.run(
-                tx,
-                "DELETE FROM tree_write_intent WHERE tree = $1 AND key = $2 AND intent_id = $3"
-                    + " RETURNING journaled, "
-                    + OUTCOME_COLUMNS,
-                request.tree(),
-                request.key(),
-                SqlIds.uuid(request.id()))
-            .compose(rows -> {
-              if (rows.size() == 0) {
-                return Future.succeededFuture(new EmptyResponse());
-              }
-              boolean journaled = rows.iterator().next().getBoolean(0);
-              return saveOutcome(tx, request, rows.iterator().next())
-                  .compose(_ ->
-                      journaled
-                          ? logCompletion(tx, request)
-                          : Future.succeededFuture(new EmptyResponse()));
-            }));
+    return completions.submit(request.tree(), request);
   }
 
-  private static Future<EmptyResponse> logCompletion(SqlConnection tx, UpdateWriteIntent request) {
-    return ChangeSequencer.appendOne(
+  private static Future<List<EmptyResponse>> completeAll(
+      SqlConnection tx, List<UpdateWriteIntent> requests) {
+    var changes = new ChangeSequencer();
+    return BatchedTransaction.forEach(requests, request -> completeOne(tx, changes, request))
+        .compose(_ -> TreeObjectRepository.appendIfAny(tx, changes))
+        .map(response -> Collections.nCopies(requests.size(), response));
+  }
+
+  private static Future<Void> completeOne(
+      SqlConnection tx, ChangeSequencer changes, UpdateWriteIntent request) {
+    return Database.run(
             tx,
-            ChangeKind.WRITE_INTENT_COMPLETED,
-            new IntentCompleted(request.tree(), request.key(), request.id()))
-        .map(_ -> new EmptyResponse());
+            "DELETE FROM tree_write_intent WHERE tree = $1 AND key = $2 AND intent_id = $3"
+                + " RETURNING journaled, "
+                + OUTCOME_COLUMNS,
+            request.tree(),
+            request.key(),
+            SqlIds.uuid(request.id()))
+        .compose(rows -> {
+          if (rows.size() == 0) {
+            return Future.succeededFuture();
+          }
+          var intent = rows.iterator().next();
+          return saveOutcome(tx, changes, request, intent)
+              .map(_ -> {
+                if (intent.getBoolean("journaled")) {
+                  changes.addChange(
+                      ChangeKind.WRITE_INTENT_COMPLETED,
+                      new IntentCompleted(request.tree(), request.key(), request.id()));
+                }
+                return null;
+              });
+        });
   }
 
-  /// Stores and journals the hashes of the written files and the metadata of their key.
-  private static Future<?> saveOutcome(SqlConnection tx, UpdateWriteIntent request, Row intent) {
-    var saved = new ArrayList<FileRecord>();
-    return SequentialFutures.forEach(
-            request.written(),
-            file -> FileMetadataRepository.putIntact(tx, file, null).map(saved::add))
-        .compose(_ -> saveObject(tx, request, intent))
-        .compose(_ -> FileMetadataRepository.journal(tx, saved));
+  /// Stores the hashes of the written files and the metadata of their key.
+  private static Future<?> saveOutcome(
+      SqlConnection tx, ChangeSequencer changes, UpdateWriteIntent request, Row intent) {
+    return BatchedTransaction.forEach(
+            request.written(), file -> FileMetadataRepository.putIntact(tx, file, null))
+        .compose(saved -> saveObject(tx, changes, request, intent).map(saved))
+        .map(saved -> {
+          saved.forEach(record -> FileMetadataRepository.addChange(changes, record));
+          return saved;
+        });
   }
 
   public Future<EmptyResponse> retain(UpdateWriteIntent request) {
@@ -351,6 +389,7 @@ public final class WriteIntentRepository {
 
   private static Future<EmptyResponse> retainLocked(
       SqlConnection tx, UpdateWriteIntent request, Row before) {
+    var changes = new ChangeSequencer();
     return Database.run(
             tx,
             RETAIN,
@@ -359,13 +398,13 @@ public final class WriteIntentRepository {
             SqlIds.uuid(request.id()),
             toJson(StoredTreeMapper.toStored(request.pendingReplicas())),
             request.backoffMillis())
-        .compose(rows ->
-            saveOutcome(tx, request, before)
-                .compose(_ ->
-                    ChangeSequencer.appendOne(
-                        tx,
-                        ChangeKind.WRITE_INTENT_RETAINED,
-                        StoredTreeMapper.toStored(toIntent(rows.iterator().next())))))
+        .compose(rows -> saveOutcome(tx, changes, request, before).map(rows))
+        .compose(rows -> {
+          changes.addChange(
+              ChangeKind.WRITE_INTENT_RETAINED,
+              StoredTreeMapper.toStored(toIntent(rows.iterator().next())));
+          return changes.append(tx);
+        })
         .map(new EmptyResponse());
   }
 
@@ -414,16 +453,6 @@ public final class WriteIntentRepository {
         completed.key());
   }
 
-  public Future<WriteIntentList> find(FindWriteIntents request) {
-    CatalogErrors.requireAtMost(MAX_KEYS, request.keys(), "keys");
-    var keys = request.keys().stream().filter(SqlIds::isStorable).toArray(String[]::new);
-    return db.query(
-            "SELECT " + COLUMNS + " FROM tree_write_intent WHERE tree = $1 AND key = ANY($2)",
-            request.tree(),
-            keys)
-        .map(WriteIntentRepository::toIntentList);
-  }
-
   public Future<WriteIntentList> claim(ClaimWriteIntents request) {
     return db.query(
             CLAIM,
@@ -457,7 +486,8 @@ public final class WriteIntentRepository {
     return new WriteIntentList(intents);
   }
 
-  private static WriteIntent toIntent(Row row) {
+  /// Reads the [#COLUMNS] at the start of a row.
+  static WriteIntent toIntent(Row row) {
     var prior =
         row.getString(9) == null ? null : JsonCodec.decode(row.getString(9), IntentRetained.class);
     return new WriteIntent(

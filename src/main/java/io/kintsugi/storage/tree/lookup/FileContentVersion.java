@@ -202,8 +202,11 @@ public record FileContentVersion(
   /// computed later, and its hyphens tell S3 clients that it is not an MD5.
   private static String etag(Fingerprint fingerprint) {
     var modified = fingerprint.modified();
-    return "%x-%x-%x"
-        .formatted(fingerprint.sizeBytes(), modified.getEpochSecond(), modified.getNano());
+    return Long.toHexString(fingerprint.sizeBytes())
+        + "-"
+        + Long.toHexString(modified.getEpochSecond())
+        + "-"
+        + Integer.toHexString(modified.getNano());
   }
 
   /// Returns the entry to report when `copy` is served. An unverified replica gets its own

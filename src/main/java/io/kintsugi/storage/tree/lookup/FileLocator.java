@@ -7,8 +7,7 @@ import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract.FindTreeObjects;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract.TreeObject;
-import io.kintsugi.contract.tree.CatalogWriteIntentContract;
-import io.kintsugi.contract.tree.CatalogWriteIntentContract.FindWriteIntents;
+import io.kintsugi.contract.tree.CatalogTreeObjectContract.TreeObjects;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.tree.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.tree.TreeContract.Entry;
@@ -27,12 +26,10 @@ import io.kintsugi.storage.tree.registry.TreePathMapper;
 import io.kintsugi.storage.tree.registry.TreeRegistry;
 import io.vertx.core.Future;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,6 +39,7 @@ import org.slf4j.LoggerFactory;
 public final class FileLocator {
   private static final Logger LOG = LoggerFactory.getLogger(FileLocator.class);
   private static final long TIMEOUT_MILLIS = 5_000;
+  private static final TreeObjects NOTHING_RECORDED = new TreeObjects(List.of(), List.of());
 
   /// The replicas of a key as stored on the origins.
   ///
@@ -159,21 +157,26 @@ public final class FileLocator {
   }
 
   public Future<List<TreeObject>> findObjects(Tree tree, String key) {
-    return findObjects(tree, List.of(key)).map(objects -> objects.getOrDefault(key, List.of()));
+    return findKeys(tree, List.of(key)).map(TreeObjects::objects);
   }
 
-  /// Returns the recorded metadata by key. A read-only tree goes on without it during a catalog
-  /// outage, so that it can fall back to the cache if its sources are down too.
-  Future<Map<String, List<TreeObject>>> findObjects(Tree tree, List<String> keys) {
+  /// Returns the recorded metadata and the pending intents. A catalog outage fails the lookup if
+  /// the tree may have intents, because deleted files would otherwise reappear. Any other tree goes
+  /// on, so that it can fall back to the cache if its sources are down too.
+  Future<TreeObjects> findKeys(Tree tree, List<String> keys) {
     if (keys.isEmpty()) {
-      return Future.succeededFuture(Map.of());
+      return Future.succeededFuture(NOTHING_RECORDED);
     }
     return env.bus()
         .request(
             CatalogTreeObjectContract.FIND_TREE_OBJECTS, new FindTreeObjects(tree.name(), keys))
-        .map(found -> found.objects().stream().collect(Collectors.groupingBy(TreeObject::key)))
-        .recover(
-            cause -> tree.writes() ? Future.failedFuture(cause) : Future.succeededFuture(Map.of()));
+        .recover(cause -> {
+          if (registry.mayHaveIntents(tree)) {
+            return Future.failedFuture(cause);
+          }
+          LOG.debug("Failed to load metadata: error={}", KintsugiException.from(cause).text());
+          return Future.succeededFuture(NOTHING_RECORDED);
+        });
   }
 
   /// Looks up a directory marker. Fails like [#find].
@@ -265,29 +268,6 @@ public final class FileLocator {
         });
   }
 
-  /// Returns the pending intents by key. A catalog outage fails the lookup if the tree may have
-  /// intents, because deleted files would otherwise reappear.
-  Future<Map<String, WriteIntent>> findIntents(Tree tree, List<String> keys) {
-    if (keys.isEmpty()) {
-      return Future.succeededFuture(Map.of());
-    }
-    return env.bus()
-        .request(
-            CatalogWriteIntentContract.FIND_WRITE_INTENTS, new FindWriteIntents(tree.name(), keys))
-        .map(found -> {
-          Map<String, WriteIntent> intents = new HashMap<>();
-          found.intents().forEach(intent -> intents.put(intent.key(), intent));
-          return intents;
-        })
-        .recover(cause -> {
-          if (registry.mayHaveIntents(tree)) {
-            return Future.failedFuture(cause);
-          }
-          LOG.debug("Failed to load write intents: error={}", KintsugiException.from(cause).text());
-          return Future.succeededFuture(Map.of());
-        });
-  }
-
   /// Returns all replicas, including stale ones that a write intent hides.
   public Future<ReplicaSet> findReplicas(Tree tree, String key) {
     return findReplicas(tree, key, (_, lookup) -> lookup);
@@ -296,10 +276,11 @@ public final class FileLocator {
   /// Lets the caller give up a lookup, whose origin then counts as unreachable.
   public Future<ReplicaSet> findReplicas(Tree tree, String key, LookupAwaiter awaiter) {
     // Read the intent first, so that any later change is observed on the origins.
-    var objects = findObjects(tree, key);
-    return findIntents(tree, List.of(key))
-        .compose(intents ->
-            objects.compose(found -> findReplicas(tree, key, intents.get(key), found, awaiter)));
+    return findKeys(tree, List.of(key))
+        .compose(found -> {
+          var intent = found.intents().isEmpty() ? null : found.intents().getFirst();
+          return findReplicas(tree, key, intent, found.objects(), awaiter);
+        });
   }
 
   private Future<ReplicaSet> findReplicas(

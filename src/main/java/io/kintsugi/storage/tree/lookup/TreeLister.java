@@ -4,6 +4,7 @@ import io.kintsugi.common.key.ConflictAliases;
 import io.kintsugi.common.key.Utf8Order;
 import io.kintsugi.contract.origin.OriginFileReadContract.UnreadablePath;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract.TreeObject;
+import io.kintsugi.contract.tree.CatalogTreeObjectContract.TreeObjects;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.tree.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.tree.TreeContract.Entry;
@@ -28,6 +29,7 @@ import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Builds one page of a tree listing by merging the listings of all sources, buffering one page per
@@ -195,7 +197,11 @@ public final class TreeLister {
   private Future<?> loadMarkers(List<SourceListEntry> items) {
     var keys =
         items.stream().filter(TreeLister::isDescribedDirectory).map(SourceListEntry::key).toList();
-    return locator.findObjects(tree, keys).onSuccess(objects::putAll);
+    return locator.findKeys(tree, keys).onSuccess(this::addObjects);
+  }
+
+  private void addObjects(TreeObjects found) {
+    objects.putAll(found.objects().stream().collect(Collectors.groupingBy(TreeObject::key)));
   }
 
   private static boolean isDescribedDirectory(SourceListEntry item) {
@@ -246,13 +252,16 @@ public final class TreeLister {
     var files =
         rows.stream().filter(row -> row.items() != null && !row.key().endsWith("/")).toList();
     var keys = files.stream().map(Row::key).toList();
-    var recorded = locator.findObjects(tree, keys).onSuccess(objects::putAll);
+    var recorded = locator.findKeys(tree, keys);
     return metadataLoader
         .load(tree, files.stream().map(Row::items).toList())
         .compose(found ->
-            recorded
-                .compose(_ -> locator.findIntents(tree, keys))
-                .map(intents -> buildPage(found, intents, aliases)));
+            recorded.map(known -> {
+              addObjects(known);
+              var intents = new HashMap<String, WriteIntent>();
+              known.intents().forEach(intent -> intents.put(intent.key(), intent));
+              return buildPage(found, intents, aliases);
+            }));
   }
 
   private EntryPage buildPage(
