@@ -17,22 +17,21 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
-import java.nio.file.attribute.FileTime;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /// Reads directory pages and file metadata from a local file system.
 final class LocalDirectoryLister {
   private LocalDirectoryLister() {}
 
-  static Page listPage(String directory, Path path, String after, int limit, boolean includeTags)
+  static Page listPage(
+      String directory, PathHandle handle, String after, int limit, boolean includeTags)
       throws IOException, DriverException {
     var listing = new ListingPageBuilder<Path>(after, limit, LocalDirectoryLister::isDirectory);
-    try (var names = Files.newDirectoryStream(path)) {
+    try (var names = Files.newDirectoryStream(handle.path())) {
       for (var name : names) {
         listing.add(name, LocalFileNameCodec.fileName(name));
       }
@@ -41,7 +40,8 @@ final class LocalDirectoryLister {
     }
     return listing.build(name ->
         ErrnoMapper.<@Nullable Entry>callIo(
-            directory, () -> readIfPresent(name, () -> readEntry(name, false, includeTags))));
+            directory,
+            () -> readIfPresent(name, () -> readEntry(handle, name, false, includeTags))));
   }
 
   /// Keeps only names, so that each page has current attributes. It holds no descriptor between
@@ -51,16 +51,16 @@ final class LocalDirectoryLister {
     private final String directory;
     private final Listing names;
 
-    /// The path of the directory's handle; valid only during the scan and during [#page].
-    private Path path;
+    /// Open only during the scan and during [#page].
+    private PathHandle handle;
 
     NameListing(LocalDriver driver, String directory, PathHandle handle, String after, int limit)
         throws IOException {
       this.driver = driver;
       this.directory = directory;
-      path = handle.path();
+      this.handle = handle;
       var builder = new ListingPageBuilder<String>(after, limit, name -> isDirectory(child(name)));
-      try (var children = Files.newDirectoryStream(path)) {
+      try (var children = Files.newDirectoryStream(handle.path())) {
         for (var child : children) {
           var name = LocalFileNameCodec.fileName(child);
           builder.add(name, name);
@@ -72,14 +72,14 @@ final class LocalDirectoryLister {
     }
 
     private Path child(String name) {
-      return LocalFileNameCodec.resolve(path, name);
+      return LocalFileNameCodec.resolve(handle.path(), name);
     }
 
     private @Nullable Entry read(String name) throws DriverException {
       var child = child(name);
       return ErrnoMapper.<@Nullable Entry>callIo(
           directory,
-          () -> readIfPresent(child, () -> readEntry(child, false, driver.supportsTags())));
+          () -> readIfPresent(child, () -> readEntry(handle, child, false, driver.supportsTags())));
     }
 
     @Override
@@ -96,8 +96,8 @@ final class LocalDirectoryLister {
     public synchronized Page page(String after, int limit) throws DriverException {
       return driver.callInDirectory(
           directory,
-          handle -> {
-            path = handle.path();
+          opened -> {
+            handle = opened;
             return names.page(after, limit);
           });
     }
@@ -131,12 +131,12 @@ final class LocalDirectoryLister {
   /// Returns null if the entry was concurrently deleted. An unreadable entry is marked as such, so
   /// it does not fail the listing.
   static @Nullable Entry readIfPresent(Path path, EntryReader reader) throws IOException {
-    var name = LocalFileNameCodec.fileName(path);
     try {
       return reader.read();
     } catch (NoSuchFileException e) {
       return null;
     } catch (IOException e) {
+      var name = LocalFileNameCodec.fileName(path);
       if (DirectoryWalker.isPathSpecific(ErrnoMapper.toException(name, e).error())) {
         return new Entry(name, Kind.UNREADABLE, 0, Instant.EPOCH, null);
       }
@@ -144,44 +144,15 @@ final class LocalDirectoryLister {
     }
   }
 
-  static Entry readEntry(Path path, boolean isRoot, boolean includeTags) throws IOException {
-    var name = isRoot ? "" : LocalFileNameCodec.fileName(path);
-    if (!includeTags) {
-      var attributes = Files.readAttributes(path, BasicFileAttributes.class, NOFOLLOW_LINKS);
-      var kind = kind(attributes.isRegularFile(), attributes.isDirectory());
-      return new Entry(
-          name,
-          kind,
-          kind == Kind.FILE ? attributes.size() : 0,
-          attributes.lastModifiedTime().toInstant(),
-          null);
-    }
-    var attributes =
-        Files.readAttributes(
-            path, "unix:isRegularFile,isDirectory,size,lastModifiedTime,ctime,ino", NOFOLLOW_LINKS);
-    var kind = kind(isTrue(attributes, "isRegularFile"), isTrue(attributes, "isDirectory"));
+  static Entry readEntry(PathHandle directory, Path path, boolean isRoot, boolean includeTags)
+      throws IOException {
+    var status = directory.statusOf(path);
+    boolean isFile = status.kind() == Kind.FILE;
     return new Entry(
-        name,
-        kind,
-        kind == Kind.FILE && attributes.get("size") instanceof Long size ? size : 0,
-        time(attributes, "lastModifiedTime").toInstant(),
-        kind == Kind.FILE ? tag(attributes) : null);
-  }
-
-  private static boolean isTrue(Map<String, Object> attributes, String attribute) {
-    return Boolean.TRUE.equals(attributes.get(attribute));
-  }
-
-  private static Kind kind(boolean file, boolean directory) {
-    return file ? Kind.FILE : directory ? Kind.DIRECTORY : Kind.OTHER;
-  }
-
-  /// Uses ctime, which cannot be set by applications and so reflects every write.
-  private static String tag(Map<String, Object> attributes) {
-    return attributes.get("ino") + "-" + time(attributes, "ctime").to(TimeUnit.NANOSECONDS);
-  }
-
-  private static FileTime time(Map<String, Object> attributes, String attribute) {
-    return attributes.get(attribute) instanceof FileTime time ? time : FileTime.fromMillis(0);
+        isRoot ? "" : LocalFileNameCodec.fileName(path),
+        status.kind(),
+        isFile ? status.sizeBytes() : 0,
+        status.modified().toInstant(),
+        isFile && includeTags ? status.tag() : null);
   }
 }

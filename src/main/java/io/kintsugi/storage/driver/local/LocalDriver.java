@@ -248,7 +248,8 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
         root -> {
           try (var parent = root.openParent(name)) {
             var entry =
-                LocalDirectoryLister.readEntry(parent.entry(name), name.isEmpty(), supportsTags());
+                LocalDirectoryLister.readEntry(
+                    parent, parent.entry(name), name.isEmpty(), supportsTags());
             foldedNames(root).requireExact(name);
             return entry;
           }
@@ -259,8 +260,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   public Page list(String directory, String after, int limit) throws DriverException {
     return callInDirectory(
         directory,
-        handle ->
-            LocalDirectoryLister.listPage(directory, handle.path(), after, limit, supportsTags()));
+        handle -> LocalDirectoryLister.listPage(directory, handle, after, limit, supportsTags()));
   }
 
   @Override

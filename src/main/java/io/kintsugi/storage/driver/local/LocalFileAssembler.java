@@ -36,6 +36,7 @@ final class LocalFileAssembler implements StorageDriver.AssembleHandle {
   private final @Nullable FileChannel base;
   private final OpenFileRegistry files;
   private long writtenBytes;
+  private boolean flushed;
   private @Nullable Instant publishedTime;
 
   LocalFileAssembler(
@@ -54,12 +55,14 @@ final class LocalFileAssembler implements StorageDriver.AssembleHandle {
 
   @Override
   public void write(ByteBuffer bytes) throws DriverException {
+    flushed = false;
     writtenBytes += bytes.remaining();
     LocalFile.write(name, file, bytes);
   }
 
   @Override
   public void copy(long position, long lengthBytes) throws DriverException {
+    flushed = false;
     var source = base;
     if (source == null) {
       throw DriverException.io(name, "no base file to copy from");
@@ -86,7 +89,10 @@ final class LocalFileAssembler implements StorageDriver.AssembleHandle {
 
   @Override
   public void flush() throws DriverException {
-    runIo(name, () -> file.force(true));
+    if (!flushed) {
+      runIo(name, () -> file.force(true));
+      flushed = true;
+    }
   }
 
   @Override
@@ -99,6 +105,7 @@ final class LocalFileAssembler implements StorageDriver.AssembleHandle {
 
   @Override
   public void setAttributes(UserFileAttributes attributes) throws DriverException {
+    flushed = false;
     callOnTempFile(handle -> {
       LocalFileAttributes.write(handle, attributes);
       return true;
@@ -107,6 +114,7 @@ final class LocalFileAssembler implements StorageDriver.AssembleHandle {
 
   @Override
   public void setModifiedTime(Instant time) throws DriverException {
+    flushed = false;
     callOnTempFile(handle -> Files.setLastModifiedTime(handle.path(), FileTime.from(time)));
   }
 

@@ -71,6 +71,11 @@ final class PathHandle implements AutoCloseable {
     return attributes;
   }
 
+  /// @param entry the path of an entry of this directory
+  FileStatus statusOf(Path entry) throws IOException {
+    return FileStatus.read(descriptor, entry);
+  }
+
   /// Opens a directory below this one. Fails like a missing one if any segment is a link.
   PathHandle openDirectory(String name) throws IOException {
     if (name.length() >= MAX_NAME_LENGTH) {

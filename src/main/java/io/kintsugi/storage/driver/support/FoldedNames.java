@@ -78,6 +78,10 @@ public record FoldedNames(StorageDriver driver, Probe probe, boolean checksParen
 
   /// Some file systems fold only ASCII letters.
   private static List<String> otherSpellings(String segment) {
+    if (isAscii(segment) && !segment.endsWith(".")) {
+      var swapped = swapCase(segment, 0x7F);
+      return swapped.equals(segment) ? List.of() : List.of(swapped);
+    }
     return Stream.of(
             swapCase(segment, 0x7F),
             swapCase(segment, Character.MAX_CODE_POINT),
@@ -87,6 +91,10 @@ public record FoldedNames(StorageDriver driver, Probe probe, boolean checksParen
         .filter(other -> !other.equals(segment))
         .distinct()
         .toList();
+  }
+
+  private static boolean isAscii(String name) {
+    return name.chars().allMatch(character -> character <= 0x7F);
   }
 
   private static String swapCase(String name, int maxCodePoint) {

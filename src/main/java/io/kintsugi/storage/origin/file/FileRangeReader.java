@@ -118,20 +118,24 @@ public final class FileRangeReader extends RangeStreamer {
     int length =
         (int) Math.min(checksums == null ? READ_BYTES : blockEnd(offset) - offset, remainingBytes);
     return origin
-        .run(() ->
-            checksums == null
-                ? ZeroCopyBuffers.wrap(readFully(offset, length))
-                : readVerified(offset, length, checksums))
-        .compose(buffer -> {
+        .run(() -> {
+          var buffer =
+              checksums == null
+                  ? ZeroCopyBuffers.wrap(readFully(offset, length))
+                  : readVerified(offset, length, checksums);
+          // An in-place write can mix old and new data. Many clients only count bytes, so the last
+          // buffer is withheld until the fingerprint is confirmed.
+          if (length == remainingBytes) {
+            checkFingerprint();
+          }
+          return buffer;
+        })
+        .map(buffer -> {
           // Only the first read measures the origin; later ones also wait for the receiver.
           if (offset == request.offset() && !isEnded()) {
             origin.recordSuccess(IoOperationType.READ, origin.env().nanos() - startNanos);
           }
-          // An in-place write can mix old and new data. Many clients only count bytes, so the last
-          // buffer is withheld until the fingerprint is confirmed.
-          return length == remainingBytes
-              ? requireUnchanged().map(List.of(buffer))
-              : Future.succeededFuture(List.of(buffer));
+          return List.of(buffer);
         });
   }
 
