@@ -67,15 +67,13 @@ public final class Extractor implements AutoCloseable {
 
   public ExtractSummary copyTo(Path directory) {
     try (var target = TargetDirectory.open(directory, origins.origins())) {
+      var progress = new CopyProgress(listener);
+      boolean hasKey = origins.keys() != null;
       try (var copier =
-          new VersionCopier(target, index, decoder, origins.keys() != null, tally, listener)) {
+          new VersionCopier(target, index, decoder, hasKey, tally, progress, listener)) {
         load(copier::recordFailure);
-        var progress = new CopyProgress();
         forEachSelected(progress::expect);
-        forEachSelected(object -> {
-          copier.copy(object, progress::show);
-          progress.complete(object);
-        });
+        forEachSelected(copier::copy);
         copier.finish(selection);
       } catch (IOException e) {
         throw target.writeFailed(e);
@@ -90,7 +88,7 @@ public final class Extractor implements AutoCloseable {
   }
 
   private void load(Consumer<ExtractListener.NotRestored> incomplete) {
-    journalProblems = new JournalLoader(origins, index, listener).load();
+    journalProblems = new JournalLoader(origins, index, listener).load(selection.bucket());
     new FooterImporter(origins, map, index, decoder, listener).run(selection, incomplete);
     boolean anyIncomplete = tally.toSummary(journalProblems).notRestored() > 0;
     var bucket = selection.bucket();
@@ -151,35 +149,6 @@ public final class Extractor implements AutoCloseable {
         boolean isAlsoDirectory = current && bucket.hasDataUnder(key + "/", selection);
         action.accept(new SelectedVersion(name, key, version, deleted, current, isAlsoDirectory));
       }
-    }
-  }
-
-  private final class CopyProgress {
-    /// Creating a file takes about as long as copying this much.
-    private static final long FILE_COST_BYTES = 64 * 1024;
-
-    private long totalObjects;
-    private long totalBytes;
-    private long doneObjects;
-    private long doneBytes;
-
-    void expect(SelectedVersion object) {
-      totalObjects += object.version().marker() ? 0 : 1;
-      totalBytes += object.version().sizeBytes();
-    }
-
-    void complete(SelectedVersion object) {
-      doneObjects += object.version().marker() ? 0 : 1;
-      doneBytes += object.version().sizeBytes();
-      show(0);
-    }
-
-    void show(long currentBytes) {
-      double total = Math.max(1, totalBytes + totalObjects * FILE_COST_BYTES);
-      listener.onProgress(
-          "Copying",
-          (doneBytes + currentBytes + doneObjects * FILE_COST_BYTES) / total,
-          doneObjects + " of " + totalObjects + " objects");
     }
   }
 }

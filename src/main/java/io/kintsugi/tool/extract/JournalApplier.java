@@ -21,15 +21,43 @@ import java.time.OffsetDateTime;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /// Applies snapshot rows and changes to a [StoreIndex]. It ignores those that do not affect the
 /// content of objects, which includes all that are encrypted.
+///
+/// If one bucket is wanted, it skips the versions of the buckets that have never had its name.
 final class JournalApplier {
   private final StoreIndex index;
   private final Map<Integer, StoreIndex.BucketState> bucketsById = new HashMap<>();
+  private final @Nullable String wantedBucket;
+  private boolean skippedAny;
+  private boolean mayHaveSkippedWanted;
 
-  JournalApplier(StoreIndex index) {
+  /// @param wantedBucket null for all
+  JournalApplier(StoreIndex index, @Nullable String wantedBucket) {
     this.index = index;
+    this.wantedBucket = wantedBucket;
+  }
+
+  /// Returns whether a deleted bucket, which may have been skipped, came back under the wanted
+  /// name. The index is then incomplete.
+  boolean mayHaveSkippedWanted() {
+    return mayHaveSkippedWanted;
+  }
+
+  /// A bucket has no name until its snapshot row has been applied.
+  private boolean skips(StoreIndex.BucketState bucket) {
+    boolean skipped =
+        wantedBucket != null
+            && !bucket.names.isEmpty()
+            && !bucket.names.containsValue(wantedBucket);
+    skippedAny |= skipped;
+    return skipped;
+  }
+
+  private boolean skips(String bucket) {
+    return skips(index.bucket(bucket));
   }
 
   /// Rows may come in any order.
@@ -39,7 +67,9 @@ final class JournalApplier {
       case "version" -> loadVersion(parse(stored));
       case "retained_version" -> {
         var row = parse(stored);
-        bucketOf(row).retain(id(row, "version_id"), time(row, "deleted_at"));
+        if (!skips(bucketOf(row))) {
+          bucketOf(row).retain(id(row, "version_id"), time(row, "deleted_at"));
+        }
       }
       case "segment" -> loadSegment(parse(stored));
       case "upload" -> {
@@ -86,6 +116,10 @@ final class JournalApplier {
   }
 
   private void loadVersion(JsonNode row) {
+    if (skips(bucketOf(row))) {
+      index.markSkipped(id(row, "version_id"));
+      return;
+    }
     var history = bucketOf(row).history(row.path("key").asText());
     var created = time(row, "created");
     history.recordChange(created.toEpochMilli());
@@ -121,6 +155,9 @@ final class JournalApplier {
   private void loadSegment(JsonNode row) {
     var writeId = id(row, "write_id");
     var owner = id(row, "owner_id");
+    if (skippedAny && index.isSkipped(owner)) {
+      return;
+    }
     var layout =
         new StripeLayout(
             new ErasureGeometry(row.path("k").asInt(), row.path("m").asInt()),
@@ -147,6 +184,7 @@ final class JournalApplier {
       }
       case BUCKET_REVIVED -> {
         var body = decode(change, BucketChanges.BucketRevived.class);
+        mayHaveSkippedWanted |= skippedAny && body.name().equals(wantedBucket);
         var bucket = index.deletedBuckets.remove(body.deletedSeq());
         index.addBucket(body.name(), bucket == null ? index.new BucketState() : bucket);
       }
@@ -164,20 +202,14 @@ final class JournalApplier {
       case OBJECT_COMMITTED -> commit(change, decode(change, ObjectChanges.ObjectCommitted.class));
       case UPLOAD_COMPLETED ->
           complete(change, decode(change, ObjectChanges.UploadCompleted.class));
-      case DELETE_MARKER_ADDED -> {
-        var body = decode(change, ObjectChanges.DeleteMarkerAdded.class);
-        var id = WriteId.parse(body.versionId());
-        var info = new ObjectInfo(0, "", null, Map.of(), Map.of(), body.created());
-        addVersion(
-            touch(change, body.bucket(), body.key()),
-            new IndexedVersion(
-                id, List.of(), change.seq(), change.at(), info, true, body.nullVersion(), false),
-            body.deletedVersionIds());
-      }
+      case DELETE_MARKER_ADDED ->
+          addMarker(change, decode(change, ObjectChanges.DeleteMarkerAdded.class));
       case OBJECT_DELETED -> {
         var body = decode(change, ObjectChanges.VersionDeleted.class);
-        touch(change, body.bucket(), body.key())
-            .delete(WriteId.parse(body.versionId()), change.at());
+        if (!skips(body.bucket())) {
+          touch(change, body.bucket(), body.key())
+              .delete(WriteId.parse(body.versionId()), change.at());
+        }
       }
       case UPLOAD_CREATED ->
           index.setUpload(decode(change, ObjectChanges.UploadCreated.class).uploadId(), true);
@@ -237,6 +269,9 @@ final class JournalApplier {
   }
 
   private void commit(StoredChange change, ObjectChanges.ObjectCommitted body) {
+    if (skips(body.bucket())) {
+      return;
+    }
     var id = WriteId.parse(body.versionId());
     addSegments(id, body.segments());
     addVersion(
@@ -246,6 +281,9 @@ final class JournalApplier {
   }
 
   private void share(StoredChange change, ObjectChanges.VersionShared body) {
+    if (skips(body.bucket())) {
+      return;
+    }
     var owners = index.ownersOf(WriteId.parse(body.dataId()));
     addVersion(
         touch(change, body.bucket(), body.key()),
@@ -256,11 +294,27 @@ final class JournalApplier {
   private void complete(StoredChange change, ObjectChanges.UploadCompleted body) {
     var partIds = body.parts().stream().map(part -> WriteId.parse(part.partId())).toList();
     index.setUpload(body.uploadId(), false);
+    if (skips(body.bucket())) {
+      return;
+    }
     index.setParts(WriteId.parse(body.versionId()), partIds);
     addVersion(
         touch(change, body.bucket(), body.key()),
         toVersion(
             change, WriteId.parse(body.versionId()), partIds, body.info(), body.nullVersion()),
+        body.deletedVersionIds());
+  }
+
+  private void addMarker(StoredChange change, ObjectChanges.DeleteMarkerAdded body) {
+    if (skips(body.bucket())) {
+      return;
+    }
+    var id = WriteId.parse(body.versionId());
+    var info = new ObjectInfo(0, "", null, Map.of(), Map.of(), body.created());
+    addVersion(
+        touch(change, body.bucket(), body.key()),
+        new IndexedVersion(
+            id, List.of(), change.seq(), change.at(), info, true, body.nullVersion(), false),
         body.deletedVersionIds());
   }
 

@@ -34,7 +34,6 @@ final class JournalLoader {
 
   private final OriginSet origins;
   private final StoreIndex index;
-  private final JournalApplier applier;
   private final ExtractListener listener;
   private final @Nullable JournalCipher cipher;
   private final Map<Long, List<RecordSpan>> recordsByInstance = new TreeMap<>();
@@ -47,13 +46,14 @@ final class JournalLoader {
     this.origins = origins;
     this.index = index;
     this.listener = listener;
-    applier = new JournalApplier(index);
     var keys = origins.keys();
     cipher = keys == null ? null : new JournalCipher(keys, origins.clusterId());
   }
 
   /// Returns the reasons why the index may differ from the catalog.
-  List<String> load() {
+  ///
+  /// @param bucket the only bucket whose objects are needed, or null for all
+  List<String> load(@Nullable String bucket) {
     listener.onProgress(PHASE, 0, "");
     for (var origin : origins.origins()) {
       rootsByName.put(origin.root().toString(), origin.root());
@@ -65,6 +65,21 @@ final class JournalLoader {
                   .ifPresent(name -> indexFile(origin, file, name)));
     }
     discardAbandonedHistories();
+    var applier = new JournalApplier(index, bucket);
+    boolean gapBefore = !index.isJournalComplete();
+    replay(applier);
+    if (applier.mayHaveSkippedWanted()) {
+      index.clear();
+      if (gapBefore) {
+        index.markGap();
+      }
+      replay(new JournalApplier(index, null));
+    }
+    checkEnd();
+    return List.copyOf(doubts);
+  }
+
+  private void replay(JournalApplier applier) {
     var snapshot = snapshots.stream().max(Comparator.comparingLong(Snapshot::seq)).orElse(null);
     var parts = snapshot == null ? List.<RecordSpan>of() : List.of(snapshot.records());
     seq = snapshot == null ? 0 : snapshot.seq();
@@ -74,7 +89,7 @@ final class JournalLoader {
     double total = parts.size() + path.size();
     int done = 0;
     for (var part : parts) {
-      read(part, StoredSnapshotRow.class, row -> applyRow(seq, row));
+      read(part, StoredSnapshotRow.class, row -> applyRow(applier, seq, row));
       listener.onProgress(PHASE, ++done / total, "");
     }
     for (var record : path) {
@@ -83,19 +98,21 @@ final class JournalLoader {
           StoredChange.class,
           change -> {
             if (change.seq() > seq && change.seq() <= record.lastSeq()) {
-              applyChange(change);
+              applyChange(applier, change);
             }
           });
       listener.onProgress(PHASE, ++done / total, "");
     }
-    checkEnd();
-    return List.copyOf(doubts);
   }
 
+  /// With the key, only the copy that is replayed has to be decompressed.
   private void indexFile(SourceDisk origin, Path file, JournalFileName name) {
+    var keys = origins.keys();
+    var root = origin.root().toString();
     var indexer =
-        new JournalFileIndexer(
-            origins::decodeRecord, origin.root().toString(), origins.clusterId(), name);
+        keys == null
+            ? new JournalFileIndexer(origins::decodeRecord, root, origins.clusterId(), name)
+            : JournalFileIndexer.ofHeaders(keys, root, origins.clusterId(), name);
     try (var source = origins.openFile(file)) {
       int length = JournalFileIndexer.CHUNK_BYTES;
       while (length > 0) {
@@ -185,7 +202,7 @@ final class JournalLoader {
   }
 
   // Without the key, an entry can contain anything, so other exceptions mean that it is invalid.
-  private void applyRow(long snapshotSeq, StoredSnapshotRow row) {
+  private void applyRow(JournalApplier applier, long snapshotSeq, StoredSnapshotRow row) {
     try {
       var json =
           cipher == null ? row.rowJson() : cipher.revealRowDigests(snapshotSeq, row.rowJson());
@@ -197,7 +214,7 @@ final class JournalLoader {
     }
   }
 
-  private void applyChange(StoredChange change) {
+  private void applyChange(JournalApplier applier, StoredChange change) {
     if (change.seq() > seq + 1) {
       addGap(
           "changes "

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// It is a B+ tree whose nodes are loaded on demand. Whenever they exceed the budget, the changed
 /// ones are written to a [ScratchFile] and all are dropped, which leaves caching to the operating
-/// system. A small map never creates the file.
+/// system. A small map never creates the file. Thread-safe.
 final class SpillingMap implements AutoCloseable {
   /// The most that `writeUTF` accepts of any characters.
   private static final int MAX_KEY_CHARS = 21_845;
@@ -60,6 +60,14 @@ final class SpillingMap implements AutoCloseable {
     Extent extent = Extent.NONE;
     boolean changed = true;
 
+    int storedBytes() {
+      int bytes = 0;
+      for (var entry : entries) {
+        bytes += entry.storedBytes();
+      }
+      return bytes;
+    }
+
     Entry toEntry() {
       return new Entry(entries.getFirst().key(), this);
     }
@@ -73,6 +81,12 @@ final class SpillingMap implements AutoCloseable {
     this.directory = directory;
     this.origins = origins;
     this.budgetBytes = budgetBytes;
+    clear();
+  }
+
+  synchronized void clear() {
+    root = new Node();
+    loadedBytes = 0;
     // Keeps the root from becoming empty.
     root.entries.add(new Entry("", new byte[0]));
   }
@@ -105,7 +119,7 @@ final class SpillingMap implements AutoCloseable {
     update(new Entry(key, null));
   }
 
-  private @Nullable Entry ceiling(String from, String prefix) {
+  private synchronized @Nullable Entry ceiling(String from, String prefix) {
     spillIfFull();
     var entry = ceiling(root, new Entry(from, null));
     return entry != null && entry.key().startsWith(prefix) ? entry : null;
@@ -122,7 +136,7 @@ final class SpillingMap implements AutoCloseable {
     return null;
   }
 
-  private void update(Entry change) {
+  private synchronized void update(Entry change) {
     if (change.key().length() > MAX_KEY_CHARS) {
       throw new IllegalArgumentException("The key is too long");
     }
@@ -157,7 +171,7 @@ final class SpillingMap implements AutoCloseable {
         entries.add(order > 0 ? i + 1 : i, change);
       }
     }
-    if (entries.size() < 4 || entries.stream().mapToInt(Entry::storedBytes).sum() <= SPLIT_BYTES) {
+    if (entries.size() < 4 || node.storedBytes() <= SPLIT_BYTES) {
       return entries.isEmpty() ? List.of() : List.of(node.toEntry());
     }
     var upper = entries.subList(entries.size() / 2, entries.size());
@@ -248,7 +262,7 @@ final class SpillingMap implements AutoCloseable {
   }
 
   @Override
-  public void close() {
+  public synchronized void close() {
     if (file != null) {
       file.close();
     }

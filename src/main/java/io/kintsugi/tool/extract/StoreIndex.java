@@ -36,6 +36,7 @@ import org.jspecify.annotations.Nullable;
 /// | `i` id `d`, `i` id `dx` | None; the write was rejected, the version was deleted |
 /// | `i` id `t` | [Retention], until the deleted version is purged |
 /// | `i` id `u` | None; the version is retained even without soft delete |
+/// | `i` id `x` | None; the version is in a bucket that is not wanted |
 /// | `i` id `m` | The [Parts] of a version that outlive it if they are shared |
 /// | `i` id `o` write id | None; the version or part owns the write |
 /// | `i` id `w` | [SegmentWrite], whether its version is live or not |
@@ -82,6 +83,13 @@ final class StoreIndex {
 
   StoreIndex(SpillingMap map) {
     this.map = map;
+  }
+
+  void clear() {
+    List.of(buckets, deletedBuckets, bucketDeletedMillis, retaining, lowWatermarks)
+        .forEach(Map::clear);
+    map.clear();
+    gaps = 0;
   }
 
   final class BucketState {
@@ -277,6 +285,14 @@ final class StoreIndex {
   /// Records that a write was rejected. A live version has its id if the write was repeated.
   void discard(WriteId versionId) {
     map.add("i" + versionId + "d");
+  }
+
+  void markSkipped(WriteId versionId) {
+    map.add("i" + versionId + "x");
+  }
+
+  boolean isSkipped(WriteId versionId) {
+    return map.containsPrefix("i" + versionId + "x");
   }
 
   void markUndoable(WriteId versionId) {

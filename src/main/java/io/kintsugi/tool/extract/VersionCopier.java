@@ -11,16 +11,23 @@ import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
 
 /// Copies versions to the target directory, and writes the manifest and the report.
 ///
 /// A file is flushed before it gets its name, so that a name never stands for incomplete data, even
-/// after a power loss. Flushes run in the background, which lets the file system combine them.
+/// after a power loss. Several files are decoded at a time, and more are flushed, which lets the
+/// file system combine the flushes. The caller's thread names and records them, in order.
 final class VersionCopier implements AutoCloseable {
   static final String MANIFEST = "manifest.jsonl";
   static final String REPORT = "not-restored.jsonl";
@@ -28,7 +35,13 @@ final class VersionCopier implements AutoCloseable {
   /// Exists once a run without the key has written to the directory.
   private static final String UNAUTHENTICATED = "unauthenticated";
 
-  private static final int MAX_PENDING_FLUSHES = 32;
+  private static final int MAX_PENDING_FILES = 32;
+
+  /// Each holds one stripe in memory. More would make hard disks seek between the objects.
+  private static final int DECODER_THREADS =
+      Math.clamp(Runtime.getRuntime().availableProcessors(), 2, 4);
+
+  private static final long PROGRESS_INTERVAL_MILLIS = 200;
 
   private final TargetDirectory target;
   private final VersionDecoder decoder;
@@ -38,14 +51,18 @@ final class VersionCopier implements AutoCloseable {
   private final boolean trustsEarlierRuns;
   private final JsonLinesFile manifest;
   private final JsonLinesFile report;
-  private final ExecutorService flusher = Executors.newFixedThreadPool(MAX_PENDING_FLUSHES);
+  private final CopyProgress progress;
+  private final ExecutorService decoders = Executors.newFixedThreadPool(DECODER_THREADS);
+  private final ExecutorService flushers = Executors.newFixedThreadPool(MAX_PENDING_FILES);
   private final Deque<PendingFile> pending = new ArrayDeque<>();
 
+  /// @param written completes when the file has been decoded and flushed
   private record PendingFile(
       SelectedVersion object,
       List<String> names,
       TargetDirectory.TemporaryFile file,
-      Future<?> flushed) {}
+      FileOutput output,
+      CompletableFuture<?> written) {}
 
   VersionCopier(
       TargetDirectory target,
@@ -53,11 +70,13 @@ final class VersionCopier implements AutoCloseable {
       VersionDecoder decoder,
       boolean hasKey,
       ExtractTally tally,
+      CopyProgress progress,
       ExtractListener listener)
       throws IOException {
     this.target = target;
     this.decoder = decoder;
     this.tally = tally;
+    this.progress = progress;
     this.listener = listener;
     paths = new TargetPathMapper(target.isCaseInsensitive(), index::numberSpelling);
     if (!hasKey) {
@@ -69,9 +88,7 @@ final class VersionCopier implements AutoCloseable {
   }
 
   /// Copies a version, or records why it cannot be restored.
-  ///
-  /// @param progress receives the number of bytes of this version that are done
-  void copy(SelectedVersion object, LongConsumer progress) {
+  void copy(SelectedVersion object) {
     var version = object.version();
     if (version.marker()) {
       manifest.append(object.toEntry(null));
@@ -91,12 +108,12 @@ final class VersionCopier implements AutoCloseable {
               object.isAlsoDirectory());
       var existing = target.find(names);
       if (existing == null) {
-        write(object, names, progress);
+        startWriting(object, names);
       } else {
-        requireSame(object, names, existing, progress);
+        requireSame(object, names, existing);
         recordRestored(object, names, true);
       }
-      while (pending.size() >= MAX_PENDING_FLUSHES) {
+      while (pending.size() >= MAX_PENDING_FILES) {
         publishOldest();
       }
     } catch (NotRestoredException e) {
@@ -108,38 +125,34 @@ final class VersionCopier implements AutoCloseable {
     }
   }
 
-  private void write(SelectedVersion object, List<String> names, LongConsumer progress)
-      throws IOException, NotRestoredException {
+  private void startWriting(SelectedVersion object, List<String> names) throws IOException {
     var file = target.createTemporary();
-    boolean queued = false;
+    var output = new FileOutput(file.channel());
+    var written =
+        CompletableFuture.runAsync(() -> decode(object, output), decoders)
+            .thenRunAsync(() -> flush(object, file), flushers);
+    pending.add(new PendingFile(object, names, file, output, written));
+  }
+
+  private void decode(SelectedVersion object, FileOutput output) {
     try {
-      decoder.decode(
-          object.bucket(),
-          object.key(),
-          object.version(),
-          new FileOutput(file.channel(), progress));
+      decoder.decode(object.bucket(), object.key(), object.version(), output);
+    } catch (NotRestoredException e) {
+      throw new CompletionException(e);
+    }
+  }
+
+  private void flush(SelectedVersion object, TargetDirectory.TemporaryFile file) {
+    try (var channel = file.channel()) {
       target.setModified(file, object.version().createdMillis());
-      var flushed =
-          flusher.submit(() -> {
-            try (var channel = file.channel()) {
-              channel.force(true);
-            }
-            return null;
-          });
-      queued = pending.add(new PendingFile(object, names, file, flushed));
-    } finally {
-      if (!queued) {
-        target.discard(file);
-      }
+      channel.force(true);
+    } catch (IOException e) {
+      throw new CompletionException(e);
     }
   }
 
   /// Accepts an existing file with the version's size and time, or else with its content.
-  private void requireSame(
-      SelectedVersion object,
-      List<String> names,
-      BasicFileAttributes existing,
-      LongConsumer progress)
+  private void requireSame(SelectedVersion object, List<String> names, BasicFileAttributes existing)
       throws NotRestoredException {
     var version = object.version();
     var path = String.join("/", names);
@@ -148,7 +161,7 @@ final class VersionCopier implements AutoCloseable {
         return;
       }
       try (var channel = target.read(names)) {
-        var comparison = new ComparingOutput(channel, progress);
+        var comparison = new ComparingOutput(channel, progress::show);
         decoder.decode(object.bucket(), object.key(), version, comparison);
         if (comparison.same) {
           return;
@@ -167,26 +180,46 @@ final class VersionCopier implements AutoCloseable {
   }
 
   private void publishOldest() throws IOException {
-    var next = pending.remove();
+    var next = pending.element();
     try {
-      next.flushed().get();
+      awaitWritten(next);
       target.publish(next.file(), next.names());
+      pending.remove();
       recordRestored(next.object(), next.names(), false);
     } catch (NotRestoredException e) {
+      pending.remove();
       target.discard(next.file());
       recordFailure(next.object(), e);
-    } catch (ExecutionException e) {
-      target.discard(next.file());
-      throw new IOException(Objects.requireNonNullElse(e.getCause(), e).getMessage(), e);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IOException("interrupted", e);
+    }
+  }
+
+  private void awaitWritten(PendingFile file) throws IOException, NotRestoredException {
+    while (true) {
+      try {
+        file.written().get(PROGRESS_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+        return;
+      } catch (TimeoutException _) {
+        progress.show(file.output().writtenBytes.get());
+      } catch (ExecutionException e) {
+        switch (e.getCause()) {
+          case NotRestoredException cause -> throw cause;
+          case IOException cause -> throw cause;
+          case UncheckedIOException cause -> throw Objects.requireNonNull(cause.getCause());
+          case RuntimeException cause -> throw cause;
+          case Error cause -> throw cause;
+          case null, default -> throw new IOException(e);
+        }
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        throw new IOException("interrupted", e);
+      }
     }
   }
 
   private void recordRestored(SelectedVersion object, List<String> names, boolean wasPresent) {
     tally.add(object.version(), wasPresent);
     manifest.append(object.toEntry(String.join("/", names)));
+    progress.complete(object);
   }
 
   private void recordFailure(SelectedVersion object, NotRestoredException failure) {
@@ -197,6 +230,7 @@ final class VersionCopier implements AutoCloseable {
             object.publicId(),
             failure.reason(),
             String.valueOf(failure.getMessage())));
+    progress.complete(object);
   }
 
   void recordFailure(ExtractListener.NotRestored object) {
@@ -222,12 +256,14 @@ final class VersionCopier implements AutoCloseable {
   /// After a failure, keeps the files that are complete, so that the next run gets further.
   @Override
   public void close() {
-    flusher.close();
+    pending.forEach(next -> next.output().cancelled = true);
+    decoders.close();
+    flushers.close();
     manifest.close();
     report.close();
     for (var next : pending) {
       try {
-        if (next.flushed().state() == Future.State.SUCCESS) {
+        if (next.written().state() == Future.State.SUCCESS) {
           target.publish(next.file(), next.names());
         }
       } catch (NotRestoredException | ExtractException _) {
@@ -237,16 +273,26 @@ final class VersionCopier implements AutoCloseable {
     }
   }
 
-  private record FileOutput(FileChannel channel, LongConsumer progress)
-      implements VersionDecoder.Output {
+  private static final class FileOutput implements VersionDecoder.Output {
+    private final FileChannel channel;
+    private final AtomicLong writtenBytes = new AtomicLong();
+    private volatile boolean cancelled;
+
+    FileOutput(FileChannel channel) {
+      this.channel = channel;
+    }
+
     @Override
     public void write(byte[] bytes, int offset, int length) {
+      if (cancelled) {
+        throw new CancellationException();
+      }
       try {
         var buffer = ByteBuffer.wrap(bytes, offset, length);
         while (buffer.hasRemaining()) {
           channel.write(buffer);
         }
-        progress.accept(channel.position());
+        writtenBytes.addAndGet(length);
       } catch (IOException e) {
         throw new UncheckedIOException(e);
       }
@@ -256,6 +302,7 @@ final class VersionCopier implements AutoCloseable {
     public void restart() {
       try {
         channel.truncate(0);
+        writtenBytes.set(0);
       } catch (IOException e) {
         throw new UncheckedIOException(e);
       }

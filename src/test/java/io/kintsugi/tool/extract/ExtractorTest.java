@@ -29,6 +29,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.BeforeEach;
@@ -159,6 +160,68 @@ class ExtractorTest {
     assertThat(files("--at", before)).isEmpty();
     assertThat(extract("--bucket", "repo", "--at", before).result().toString())
         .contains("does not cover");
+  }
+
+  @Test
+  void indexesOnlyTheSelectedBucket() throws IOException {
+    store.createBucket("other", null);
+    var skipped = store.put("other", "k", "no");
+    store.share("other", skipped);
+    store.put("b", "k", "yes");
+    var listener = new WarningCollector(new ArrayList<>());
+    var origins = OriginSet.open(store.disks, SyntheticStore.KEY, listener);
+
+    try (var map = new SpillingMap(directory, origins.origins(), 1 << 20)) {
+      var index = new StoreIndex(map);
+      assertThat(new JournalLoader(origins, index, listener).load("b")).isEmpty();
+
+      assertThat(index.bucket("b").keys("")).containsExactly("k");
+      assertThat(index.bucket("other").keys("")).isEmpty();
+      assertThat(index.findWrite(WriteId.parse(skipped.versionId()))).isNull();
+    }
+    assertThat(listener.warnings()).isEmpty();
+    assertThat(files("--bucket", "b")).isEqualTo(Map.of("b/k", "yes"));
+  }
+
+  private record WarningCollector(List<String> warnings) implements ExtractListener {
+    @Override
+    public void onProgress(String phase, double fraction, String detail) {}
+
+    @Override
+    public void onWarning(String message) {
+      warnings.add(message);
+    }
+
+    @Override
+    public void onNotRestored(NotRestored object) {}
+  }
+
+  @Test
+  void bucketThatWasRestoredUnderTheSelectedNameHasItsEarlierVersions() throws IOException {
+    var lost = store.put("b", "lost", "last copy");
+    var before = store.tick().toString();
+    store.journal(
+        ChangeKind.VERSION_UNDOABLE,
+        new ObjectChanges.VersionUndoable("b", "lost", lost.versionId()));
+    store.delete(lost);
+    store.journal(ChangeKind.BUCKET_DELETED, new BucketChanges.BucketDeleted("b"));
+    store.journal(ChangeKind.BUCKET_REVIVED, new BucketChanges.BucketRevived(store.seq, "back"));
+
+    assertThat(files("--bucket", "back", "--at", before)).isEqualTo(Map.of("b/lost", "last copy"));
+  }
+
+  @Test
+  void filesThatAreDecodedInParallelAreRecordedInOrder() throws IOException {
+    var expected = new TreeMap<String, String>();
+    for (int i = 100; i < 170; i++) {
+      expected.put("k" + i, String.valueOf(i).repeat(i % 10 == 0 ? 20_000 : 1));
+      store.put("b", "k" + i, expected.lastEntry().getValue());
+    }
+
+    var run = extract().expectExit(0);
+
+    assertThat(run.manifest()).map(ManifestEntry::key).containsExactlyElementsOf(expected.keySet());
+    assertThat(contents(run).equals(expected)).isTrue();
   }
 
   @Test

@@ -69,7 +69,7 @@ public final class JournalFileIndexer {
 
   /// Returns an indexer that authenticates every record, but decompresses only until it has found
   /// the cluster's id. The others belong to that cluster because the same process wrote them.
-  static JournalFileIndexer ofHeaders(
+  public static JournalFileIndexer ofHeaders(
       KeyRing keys, String originId, String clusterId, JournalFileName name) {
     return new JournalFileIndexer(
         (bytes, at, end) -> JournalRecord.decodeHead(bytes, at, end, keys),
