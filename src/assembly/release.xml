@@ -18,6 +18,7 @@
         <include>bin/jdk.sh</include>
         <include>bin/minio.sh</include>
         <include>bin/*.options</include>
+        <include>bin/extract.directives</include>
         <include>verticles.json</include>
         <include>LICENSE</include>
         <include>publisher.conf</include>
