@@ -74,12 +74,23 @@ components:
       type: object
       properties:
         version: {type: integer, minimum: 1}
+        schedule:
+          type: string
+          enum: [auto, full]
+          description: With `auto`, a large store gets rolling scans instead of full ones
         default_scan_mode: {type: string, enum: [Quick, Normal, Deep]}
         default_scan_interval: {$ref: "#/components/schemas/Duration"}
         default_scan_interval_seconds: {type: number}
         deep_scan_probability: {type: number, minimum: 0, maximum: 1}
         bandwidth_limit_mbps: {type: integer, minimum: 0, maximum: 1000000}
-        concurrent_scanners: {type: integer, minimum: 1, maximum: 64}
+        concurrent_scanners:
+          type: [integer, string]
+          minimum: 1
+          maximum: 64
+          pattern: "^auto$"
+          title: limit
+          examples: [20, auto]
+          description: Parallel scan tasks, or "auto" for 4, and for packs one per origin if that is more
         skip_system_objects: {type: boolean}
         priority_buckets: {type: array, items: {type: string}}
         scan_windows:
@@ -93,19 +104,30 @@ components:
       required:
         [version, default_scan_mode, default_scan_interval, default_scan_interval_seconds,
          deep_scan_probability, bandwidth_limit_mbps, concurrent_scanners, skip_system_objects,
-         priority_buckets, scan_windows, max_verification_age]
+         priority_buckets, scan_windows, max_verification_age, schedule]
       additionalProperties: false
 
     ScanPolicyChange:
       type: object
       properties:
         version: {type: integer, minimum: 1}
+        schedule:
+          type: string
+          enum: [auto, full]
+          description: With `auto`, a large store gets rolling scans instead of full ones
         default_scan_mode: {type: string, enum: [Quick, Normal, Deep]}
         default_scan_interval: {$ref: "#/components/schemas/Duration"}
         default_scan_interval_seconds: {type: number, minimum: 0}
         deep_scan_probability: {type: number, minimum: 0, maximum: 1}
         bandwidth_limit_mbps: {type: integer, minimum: 0, maximum: 1000000}
-        concurrent_scanners: {type: integer, minimum: 1, maximum: 64}
+        concurrent_scanners:
+          type: [integer, string]
+          minimum: 1
+          maximum: 64
+          pattern: "^auto$"
+          title: limit
+          examples: [20, auto]
+          description: Parallel scan tasks, or "auto" for 4, and for packs one per origin if that is more
         skip_system_objects: {type: boolean}
         priority_buckets: {type: array, items: {type: string}}
         scan_windows:
@@ -143,13 +165,19 @@ components:
               type: [string, "null"]
               enum: [Low, Normal, High, Critical, Emergency, null]
           additionalProperties: false
+        favor_repairs:
+          type: boolean
+          description: Whether repairs compete with clients for the disks instead of yielding to them
         throttle_mbps:
-          type: integer
+          type: [integer, string]
+          pattern: "^auto$"
+          title: limit
+          examples: [20, auto]
           minimum: 10
           maximum: 1000000
           description: >-
-            Megabytes per second and origin for heals and scans while clients are busy. With the
-            default of 50, they also use the disk time that clients leave.
+            The most megabytes per second that heals and scans together use on each origin, or
+            "auto" for the disk time that clients leave
         rebuild_after:
           type: string
           pattern: "^(never|([0-9]+(ms|s|m|h|d))+)$"
@@ -159,7 +187,7 @@ components:
       required:
         [version, max_concurrent_heals, emergency_heal_timeout, emergency_heal_timeout_seconds,
          auto_heal_enabled, heal_verification_required, priority_mapping, throttle_mbps,
-         rebuild_after, rebuild_after_seconds, restripe_paused]
+         rebuild_after, rebuild_after_seconds, restripe_paused, favor_repairs]
       additionalProperties: false
 
     HealPolicyChange:
@@ -187,13 +215,19 @@ components:
               type: [string, "null"]
               enum: [Low, Normal, High, Critical, Emergency, null]
           additionalProperties: false
+        favor_repairs:
+          type: boolean
+          description: Whether repairs compete with clients for the disks instead of yielding to them
         throttle_mbps:
-          type: integer
+          type: [integer, string]
+          pattern: "^auto$"
+          title: limit
+          examples: [20, auto]
           minimum: 10
           maximum: 1000000
           description: >-
-            Megabytes per second and origin for heals and scans while clients are busy. With the
-            default of 50, they also use the disk time that clients leave.
+            The most megabytes per second that heals and scans together use on each origin, or
+            "auto" for the disk time that clients leave
         rebuild_after:
           type: string
           description: How long an origin may be down before its shards are rebuilt elsewhere

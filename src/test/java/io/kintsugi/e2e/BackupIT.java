@@ -118,7 +118,7 @@ class BackupIT {
             .ignoreExceptions()
             .untilAsserted(() -> {
               assertThat(node.rest().get(SCAN_POLICY).path("concurrent_scanners").asInt())
-                  .isEqualTo(3);
+                  .isEqualTo(4);
               assertThat(store.client().getBucketPolicy(get -> get.bucket("photos")).policy())
                   .contains("photos/*");
             });
@@ -151,7 +151,7 @@ class BackupIT {
         cli("expiry add old --bucket " + bucket + " --prefix tmp/ --set expire_after=30d");
       }
     }
-    cli("policy scan --set concurrent_scanners=3");
+    cli("policy scan --set concurrent_scanners=4");
     node.rest()
         .put(
             "/api/v1/buckets/photos", "{\"quota\":{\"max_bytes\":\"1GB\"},\"soft_delete\":\"7d\"}");

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import java.util.TreeMap;
 import io.kintsugi.e2e.FixtureStore.Contents;
 import io.kintsugi.e2e.FixtureStore.StoredVersion;
 import io.kintsugi.tool.extract.ExtractRun;
@@ -127,7 +128,10 @@ class FixtureStoreIT {
       for (var version : contents.versions()) {
         assertContent(version, read(client, version));
       }
-      assertThat(FixtureStore.takeInventory(node)).containsAllEntriesOf(contents.inventory());
+      var expected = new TreeMap<>(contents.inventory());
+      // These releases reported the automatic limit as 4.
+      expected.replace("policy scan.concurrent_scanners", "4", "auto");
+      assertThat(FixtureStore.takeInventory(node)).containsAllEntriesOf(expected);
       assertPolicyDecides(node, contents);
       if (archive.endsWith("1.0.0-rc.3.zip")) {
         assertDigestsDisappear(store, node, client, digests);

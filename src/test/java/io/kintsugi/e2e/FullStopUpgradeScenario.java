@@ -96,6 +96,9 @@ class FullStopUpgradeScenario {
   private static final Set<String> VOLATILE_FIELDS =
       Set.of(
           "version",
+          // The upgrade turns their former defaults into "auto".
+          "concurrent_scanners",
+          "throttle_mbps",
           "node",
           "last_delivered_at",
           "last_used_at",

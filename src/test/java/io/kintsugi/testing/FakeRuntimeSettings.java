@@ -1,5 +1,6 @@
 package io.kintsugi.testing;
 
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.HealPolicy;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.Policies;
@@ -23,13 +24,13 @@ public final class FakeRuntimeSettings {
           Duration.ofDays(100_000).toMillis(),
           0,
           0,
-          4,
+          null,
           true,
           List.of(),
           List.of(),
-          Map.of());
+          Map.of(), ScanSchedule.AUTO);
   public volatile HealPolicy heal =
-      new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100, null, null, null);
+      new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100, null, null, null, false);
   public volatile RunState status = RunState.RUNNING;
 
   public volatile int eventBufferSize = 1000;

@@ -1,5 +1,7 @@
 package io.kintsugi.common.journal;
 
+import java.util.Objects;
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.HealPolicy;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ScanPolicy;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.SystemState;
@@ -47,11 +49,12 @@ public final class StoredPolicyCodec {
             policy.defaultScanIntervalMillis(),
             policy.deepScanProbability(),
             policy.bandwidthLimitMbps(),
-            policy.concurrentScanners(),
+            Objects.requireNonNullElse(policy.concurrentScanners(), StoredPolicyUpgrade.AUTO_SCANNERS),
             policy.skipSystemObjects(),
             policy.priorityBuckets(),
             policy.scanWindows(),
-            policy.maxVerificationAgeMillis()));
+            policy.maxVerificationAgeMillis(),
+ policy.schedule().label()));
   }
 
   public static String encode(HealPolicy policy) {
@@ -67,7 +70,8 @@ public final class StoredPolicyCodec {
             policy.queueCapacity(),
             policy.rebuildAfterMillis(),
             policy.throttleMbps(),
-            policy.restripePaused()));
+            policy.restripePaused(),
+ policy.favorRepairs()));
   }
 
   public static String encode(SystemState state) {
@@ -116,22 +120,24 @@ public final class StoredPolicyCodec {
   }
 
   public static ScanPolicy decodeScanPolicy(String json) {
-    var policy = JsonCodec.decode(json, StoredScanPolicy.class);
+    var policy = StoredPolicyUpgrade.upgrade(JsonCodec.decode(json, StoredScanPolicy.class));
+    int scanners = policy.concurrentScanners();
     return new ScanPolicy(
         policy.version(),
         LabeledEnum.parse(ScanMode.class, policy.defaultScanMode()),
         policy.defaultScanIntervalMillis(),
         policy.deepScanProbability(),
         policy.bandwidthLimitMbps(),
-        policy.concurrentScanners(),
+        scanners == StoredPolicyUpgrade.AUTO_SCANNERS ? null : scanners,
         policy.skipSystemObjects(),
         policy.priorityBuckets(),
         policy.scanWindows(),
-        policy.maxVerificationAgeMillis());
+        policy.maxVerificationAgeMillis(),
+ LabeledEnum.parse(ScanSchedule.class, Objects.requireNonNull(policy.schedule())));
   }
 
   public static HealPolicy decodeHealPolicy(String json) {
-    var policy = JsonCodec.decode(json, StoredHealPolicy.class);
+    var policy = StoredPolicyUpgrade.upgrade(JsonCodec.decode(json, StoredHealPolicy.class));
     return new HealPolicy(
         policy.version(),
         policy.maxConcurrentHeals(),
@@ -143,7 +149,8 @@ public final class StoredPolicyCodec {
         policy.queueCapacity(),
         policy.rebuildAfterMillis(),
         policy.throttleMbps(),
-        policy.restripePaused());
+        policy.restripePaused(),
+ Objects.requireNonNull(policy.favorRepairs()));
   }
 
   public static SystemState decodeSystemState(String json) {

@@ -1,5 +1,7 @@
 package io.kintsugi.contract.metadata;
 
+import java.util.Objects;
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.model.scan.ScanMode;
@@ -37,9 +39,14 @@ public final class RuntimeSettingsContract {
   public static final RpcMethod<StopSystem, Policies> STOP_SYSTEM =
       new RpcMethod<>("settings.call.stop-system.v1", StopSystem.class, Policies.class);
 
+  /// In a change, leaves a limit to the system. A policy holds null for it.
+  public static final int AUTO = -1;
+
   public record GetPolicies() {}
 
   public record Policies(ScanPolicy scan, HealPolicy heal, SystemState system) {
+    private static final int AUTO_SCANNERS = 4;
+
     /// Returns how many heals a node may run at once. Heals have the first claim on
     /// `maxConcurrentOperations`, but leave one operation to scans.
     public int healWorkerLimit() {
@@ -53,10 +60,10 @@ public final class RuntimeSettingsContract {
     }
 
     /// Returns the limit for starting the scan of a pack. Such a task reads only one origin, so the
-    /// default grows with the pool.
+    /// automatic limit grows with the pool.
     public int packTaskLimit(int origins) {
-      int scanners = scan.concurrentScanners();
-      int wanted = scanners == ScanPolicy.DEFAULT_SCANNERS ? Math.max(scanners, origins) : scanners;
+      int wanted =
+          Objects.requireNonNullElse(scan.concurrentScanners(), Math.max(AUTO_SCANNERS, origins));
       return Math.max(1, Math.min(wanted, system.maxConcurrentOperations() - healWorkerLimit()));
     }
   }
@@ -65,9 +72,10 @@ public final class RuntimeSettingsContract {
   ///
   /// @param version starts at 1 and increases with every change
   /// @param defaultScanIntervalMillis time between scheduled scans
-  /// @param deepScanProbability probability (0 to 1) that a scheduled scan is a deep scan
+  /// @param deepScanProbability probability (0 to 1) that a scheduled full scan is a deep scan
   /// @param bandwidthLimitMbps megabytes (10^6 bytes) per second that all scans together read from
   ///   the origins; 0 means unlimited
+  /// @param concurrentScanners how many scan tasks may run at once; null means automatic
   /// @param priorityBuckets buckets that are scanned first
   /// @param scanWindows when scans below High priority may run; see `ScanWindows`
   /// @param maxVerificationAgeMillis by bucket, how long its data may go without being read in full
@@ -77,17 +85,14 @@ public final class RuntimeSettingsContract {
       long defaultScanIntervalMillis,
       double deepScanProbability,
       long bandwidthLimitMbps,
-      int concurrentScanners,
+      @Nullable Integer concurrentScanners,
       boolean skipSystemObjects,
       List<String> priorityBuckets,
       List<String> scanWindows,
-      Map<String, Long> maxVerificationAgeMillis) {
+      Map<String, Long> maxVerificationAgeMillis,
+      ScanSchedule schedule) {
     /// In a change, removes the maximum verification age of a bucket.
     public static final long NO_MAX_AGE = -1;
-
-    public static final long DEFAULT_INTERVAL_MILLIS = 86_400_000;
-    public static final double DEFAULT_DEEP_PROBABILITY = 0.1;
-    public static final int DEFAULT_SCANNERS = 4;
 
     public ScanPolicy {
       priorityBuckets = List.copyOf(priorityBuckets);
@@ -104,9 +109,10 @@ public final class RuntimeSettingsContract {
   ///   `standard_buckets`
   /// @param rebuildAfterMillis how long an origin may be down before its shards are rebuilt
   ///   elsewhere, or [#NEVER]; null means 30 minutes
-  /// @param throttleMbps megabytes per second and origin for heals and scans while clients are
-  ///   busy; null means the default
+  /// @param throttleMbps megabytes per second and origin that heals and scans may use together;
+  ///   null leaves their pace to the origins' schedulers
   /// @param restripePaused whether data keeps its layout for now; null means no
+  /// @param favorRepairs whether repairs compete with clients instead of yielding to them
   public record HealPolicy(
       long version,
       int maxConcurrentHeals,
@@ -118,11 +124,10 @@ public final class RuntimeSettingsContract {
       int queueCapacity,
       @Nullable Long rebuildAfterMillis,
       @Nullable Long throttleMbps,
-      @Nullable Boolean restripePaused) {
+      @Nullable Boolean restripePaused,
+      boolean favorRepairs) {
     /// Value of `rebuildAfterMillis` that disables automatic rebuilding.
     public static final long NEVER = 0;
-
-    public static final long DEFAULT_THROTTLE_MBPS = 50;
 
     private static final long DEFAULT_REBUILD_AFTER_MILLIS = 1_800_000;
 
@@ -132,10 +137,6 @@ public final class RuntimeSettingsContract {
 
     public boolean pausesRestripes() {
       return Boolean.TRUE.equals(restripePaused);
-    }
-
-    public long effectiveThrottleMbps() {
-      return throttleMbps == null ? DEFAULT_THROTTLE_MBPS : throttleMbps;
     }
 
     /// Returns the configured or default rebuild delay, or [#NEVER].
@@ -162,6 +163,7 @@ public final class RuntimeSettingsContract {
   ///
   /// @param expectedVersion if set, the call fails with PRECONDITION_FAILED unless this is the
   ///   current version
+  /// @param concurrentScanners a number or [#AUTO]
   /// @param maxVerificationAgeMillis merged into the current ages
   public record ChangeScanPolicy(
       @Nullable Long expectedVersion,
@@ -173,9 +175,12 @@ public final class RuntimeSettingsContract {
       @Nullable Boolean skipSystemObjects,
       @Nullable List<String> priorityBuckets,
       @Nullable List<String> scanWindows,
-      @Nullable Map<String, Long> maxVerificationAgeMillis) {}
+      @Nullable Map<String, Long> maxVerificationAgeMillis,
+      @Nullable ScanSchedule schedule) {}
 
   /// Updates the heal policy, with the same semantics as [ChangeScanPolicy].
+  ///
+  /// @param throttleMbps a number or [#AUTO]
   public record ChangeHealPolicy(
       @Nullable Long expectedVersion,
       @Nullable Integer maxConcurrentHeals,
@@ -185,7 +190,8 @@ public final class RuntimeSettingsContract {
       @Nullable Map<String, Priority> priorityMapping,
       @Nullable Long rebuildAfterMillis,
       @Nullable Long throttleMbps,
-      @Nullable Boolean restripePaused) {}
+      @Nullable Boolean restripePaused,
+      @Nullable Boolean favorRepairs) {}
 
   /// Starts scanning and healing. Null fields keep their value. If the system is already running,
   /// the fields are applied and `startedAt` is unchanged.

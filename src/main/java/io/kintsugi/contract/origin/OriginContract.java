@@ -678,7 +678,7 @@ public final class OriginContract {
   /// Requests verification of one shard.
   ///
   /// @param packLocation null for a standalone file
-  /// @param throttled whether reads are slowed down while clients are busy
+  /// @param throttled whether the operator's limits on background work apply
   /// @param scanTaskId the scan task whose bandwidth limit applies, or null for none
   /// @param ioClass applies unless there is a scan task, which has its own stream
   public record VerifyShard(
@@ -838,7 +838,7 @@ public final class OriginContract {
   /// Requests verification of records in one pack, which must be ordered by offset.
   ///
   /// @param scanTaskId the scan task whose bandwidth limit applies, or null for none
-  /// @param throttled whether reads are slowed down while clients are busy
+  /// @param throttled whether the operator's limits on background work apply
   public record VerifyRecords(
       String pack,
       String incarnation,

@@ -8,6 +8,10 @@ import org.jspecify.annotations.Nullable;
 /// The JSON in the column `policy.json`, and the Object Lock document of a bucket.
 
 public final class PolicyDocuments {
+  /// The scan policy.
+  ///
+  /// @param concurrentScanners 0 for automatic
+  /// @param schedule null in a document of store format 4 or earlier
   public record StoredScanPolicy(
       long version,
       String defaultScanMode,
@@ -18,8 +22,13 @@ public final class PolicyDocuments {
       boolean skipSystemObjects,
       List<String> priorityBuckets,
       List<String> scanWindows,
-      Map<String, Long> maxVerificationAgeMillis) {}
+      Map<String, Long> maxVerificationAgeMillis,
+      @Nullable String schedule) {}
 
+  /// The heal policy.
+  ///
+  /// @param throttleMbps null for automatic
+  /// @param favorRepairs null in a document of store format 4 or earlier
   public record StoredHealPolicy(
       long version,
       int maxConcurrentHeals,
@@ -31,7 +40,8 @@ public final class PolicyDocuments {
       int queueCapacity,
       @Nullable Long rebuildAfterMillis,
       @Nullable Long throttleMbps,
-      @Nullable Boolean restripePaused) {}
+      @Nullable Boolean restripePaused,
+      @Nullable Boolean favorRepairs) {}
 
   public record StoredSystemState(
       long version,

@@ -5,7 +5,6 @@ import static io.kintsugi.core.VirtualThreads.async;
 import io.kintsugi.common.job.JobMonitor;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.common.lease.LeaseTerm;
-import io.kintsugi.common.throttle.ClientLoadMonitor;
 import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogGcContract.GarbageStats;
 import io.kintsugi.contract.catalog.CatalogGcContract.GetGarbageStats;

@@ -1,5 +1,6 @@
 package io.kintsugi.maintenance.scan;
 
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListPartitions;
 import io.kintsugi.contract.catalog.CatalogScanContract.PartitionList;
@@ -169,7 +170,7 @@ final class AutoScanScheduler {
   /// Rolling scans keep their time of day, and other scans do not postpone them.
   private AutoScanPolicy.@Nullable DueScan periodicScanIfDue(
       ScanPolicy policy, Instant fullScanEnded, List<AutoScanPolicy.OpenScan> openScans) {
-    var dayBegan = RollingSchedule.isAllowedBy(policy) ? rollingDayBegan : null;
+    var dayBegan = policy.schedule() == ScanSchedule.AUTO ? rollingDayBegan : null;
     if (dayBegan != null && rollingDeepScanDue) {
       return openScans.stream().anyMatch(scan -> AutoScanPolicy.blocksPeriodicScans(scan.spec()))
           ? null
@@ -190,7 +191,7 @@ final class AutoScanScheduler {
     }
     boolean rolling =
         due.spec().cause() == ScanSpec.Trigger.INTERVAL
-            && RollingSchedule.isAllowedBy(policy)
+            && policy.schedule() == ScanSchedule.AUTO
             && RollingSchedule.isLarge(units.objects(), units.bytes());
     // Rolling scans would take days to find the rest of the lost shards.
     replacementScanDue |= rolling && replacementScanUnfinished;

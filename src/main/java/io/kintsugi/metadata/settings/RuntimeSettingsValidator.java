@@ -2,6 +2,8 @@ package io.kintsugi.metadata.settings;
 
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.contract.metadata.RuntimeSettingsContract;
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ChangeHealPolicy;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ChangeScanPolicy;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.HealPolicy;
@@ -51,14 +53,15 @@ final class RuntimeSettingsValidator {
         new ScanPolicy(
             1,
             ScanMode.NORMAL,
-            ScanPolicy.DEFAULT_INTERVAL_MILLIS,
-            ScanPolicy.DEFAULT_DEEP_PROBABILITY,
+            Duration.ofDays(1).toMillis(),
+            /* deepScanProbability= */ 0.1,
             0,
-            ScanPolicy.DEFAULT_SCANNERS,
+            /* concurrentScanners= */ null,
             false,
             List.of(),
             List.of(),
-            Map.of()),
+            Map.of(),
+ ScanSchedule.AUTO),
         new HealPolicy(
             1,
             8,
@@ -73,7 +76,8 @@ final class RuntimeSettingsValidator {
             50_000,
             null,
             null,
-            null),
+            null,
+ false),
         new SystemState(1, systemId, RunState.RUNNING, now, 10_000, 1_000));
   }
 
@@ -87,11 +91,12 @@ final class RuntimeSettingsValidator {
         requireNonNullElse(change.defaultScanIntervalMillis(), old.defaultScanIntervalMillis()),
         requireNonNullElse(change.deepScanProbability(), old.deepScanProbability()),
         requireNonNullElse(change.bandwidthLimitMbps(), old.bandwidthLimitMbps()),
-        requireNonNullElse(change.concurrentScanners(), old.concurrentScanners()),
+        applyLimit(change.concurrentScanners(), old.concurrentScanners()),
         requireNonNullElse(change.skipSystemObjects(), old.skipSystemObjects()),
         requireNonNullElse(change.priorityBuckets(), old.priorityBuckets()),
         requireNonNullElse(change.scanWindows(), old.scanWindows()),
-        maxAges);
+        maxAges,
+ requireNonNullElse(change.schedule(), old.schedule()));
   }
 
   static HealPolicy applyChange(HealPolicy old, ChangeHealPolicy change) {
@@ -109,8 +114,17 @@ final class RuntimeSettingsValidator {
         old.maxWorkers(),
         old.queueCapacity(),
         requireNonNullElse(change.rebuildAfterMillis(), old.effectiveRebuildAfterMillis()),
-        requireNonNullElse(change.throttleMbps(), old.effectiveThrottleMbps()),
-        requireNonNullElse(change.restripePaused(), old.pausesRestripes()));
+        applyLimit(change.throttleMbps(), old.throttleMbps()),
+        requireNonNullElse(change.restripePaused(), old.pausesRestripes()),
+        requireNonNullElse(change.favorRepairs(), old.favorRepairs()));
+  }
+
+  /// Returns the limit after a change, or null if it is automatic.
+  private static <N extends Number> @Nullable N applyLimit(@Nullable N change, @Nullable N old) {
+    if (change == null) {
+      return old;
+    }
+    return change.longValue() == RuntimeSettingsContract.AUTO ? null : change;
   }
 
   /// Returns `old` unchanged if the request has no scan settings.
@@ -130,7 +144,8 @@ final class RuntimeSettingsValidator {
             null,
             null,
             null,
-            null));
+            null,
+ null));
   }
 
   /// Returns `old` unchanged if the request has no heal settings.
@@ -149,7 +164,8 @@ final class RuntimeSettingsValidator {
         requireNonNullElse(start.queueCapacity(), old.queueCapacity()),
         old.rebuildAfterMillis(),
         old.throttleMbps(),
-        old.restripePaused());
+        old.restripePaused(),
+ old.favorRepairs());
   }
 
   static SystemState applyStart(SystemState old, StartSystem start, Instant now) {
@@ -187,7 +203,7 @@ final class RuntimeSettingsValidator {
         megabytes >= 0 && megabytes <= 1_000_000,
         "bandwidth_limit_mbps",
         "must be 0 (no limit) to 1000000");
-    checkRange("concurrent_scanners", policy.concurrentScanners(), 1, 64);
+    checkLimit("concurrent_scanners", policy.concurrentScanners(), 1, 64);
     var buckets = policy.priorityBuckets();
     check(
         buckets.size() <= MAX_PRIORITY_BUCKETS,
@@ -225,8 +241,7 @@ final class RuntimeSettingsValidator {
     checkRange("max_concurrent_heals", policy.maxConcurrentHeals(), 1, MAX_WORKERS);
     checkRange("heal.max_workers", policy.maxWorkers(), 1, MAX_WORKERS);
     checkRange("heal.queue_capacity", policy.queueCapacity(), 1, MAX_QUEUE_SIZE);
-    checkRange(
-        "throttle_mbps", policy.effectiveThrottleMbps(), MIN_THROTTLE_MBPS, MAX_THROTTLE_MBPS);
+    checkLimit("throttle_mbps", policy.throttleMbps(), MIN_THROTTLE_MBPS, MAX_THROTTLE_MBPS);
     long timeoutMillis = policy.emergencyHealTimeoutMillis();
     check(
         timeoutMillis >= 1_000 && timeoutMillis <= Duration.ofDays(1).toMillis(),
@@ -252,6 +267,12 @@ final class RuntimeSettingsValidator {
     checkRange(
         "coordinator.max_concurrent_operations", system.maxConcurrentOperations(), 1, 1_000_000);
     return this;
+  }
+
+  private void checkLimit(String field, @Nullable Number limit, long min, long max) {
+    if (limit != null) {
+      checkRange(field, limit.longValue(), min, max);
+    }
   }
 
   private void checkRange(String field, long value, long min, long max) {

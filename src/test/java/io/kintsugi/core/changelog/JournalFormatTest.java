@@ -93,11 +93,17 @@ class JournalFormatTest {
 
   @Test
   void policiesKeepTheirGoldenJson() throws IOException {
+    assertThat(
+            StoredPolicyCodec.encode(StoredPolicyCodec.decodeScanPolicy(golden("records/scan-policy"))))
+        .isEqualTo(golden("records/scan-policy-5"));
+    assertThat(
+            StoredPolicyCodec.encode(StoredPolicyCodec.decodeHealPolicy(golden("records/heal-policy"))))
+        .isEqualTo(golden("records/heal-policy-5"));
     assertRoundTrip(
-        "records/scan-policy",
+        "records/scan-policy-5",
         json -> StoredPolicyCodec.encode(StoredPolicyCodec.decodeScanPolicy(json)));
     assertRoundTrip(
-        "records/heal-policy",
+        "records/heal-policy-5",
         json -> StoredPolicyCodec.encode(StoredPolicyCodec.decodeHealPolicy(json)));
     assertRoundTrip(
         "records/system-state",

@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.rest;
 
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.ProvenanceContract;
 import io.kintsugi.contract.access.ProvenanceContract.Provenance;
@@ -381,7 +382,7 @@ public final class RestBusStubs {
             true,
             List.of("critical-data"),
             List.of(),
-            Map.of()),
+            Map.of(), ScanSchedule.AUTO),
         new HealPolicy(
             5,
             8,
@@ -396,7 +397,7 @@ public final class RestBusStubs {
             50_000,
             null,
             null,
-            null),
+            null, false),
         new SystemState(2, "ahm-001", status, AT, 10_000, 1_000));
   }
 

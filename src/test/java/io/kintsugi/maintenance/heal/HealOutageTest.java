@@ -178,7 +178,7 @@ class HealOutageTest {
             100,
             time.toMillis(),
             null,
-            null);
+            null, false);
     services.policy.publish(services.env());
   }
 
@@ -590,7 +590,7 @@ class HealOutageTest {
   void mappingChangeReprioritizesQueue() {
     var mapping = Map.of("standard_buckets", Priority.HIGH);
     services.policy.heal =
-        new HealPolicy(99, 8, 300_000, true, true, mapping, 8, 100, 0L, null, null);
+        new HealPolicy(99, 8, 300_000, true, true, mapping, 8, 100, 0L, null, null, false);
     services.policy.publish(services.env());
 
     var expected = new RemapPriorities(Priority.EMERGENCY, Priority.HIGH, Priority.HIGH);

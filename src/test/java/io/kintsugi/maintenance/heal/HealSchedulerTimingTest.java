@@ -171,14 +171,14 @@ class HealSchedulerTimingTest {
     return null;
   }
 
-  /// Starts the healer with a 10 MB/s throttle and reports client load that lasts two seconds.
-  private void startUnderLoad(long requestMillis) throws Exception {
+  /// Starts the healer with a 10 MB/s throttle.
+  private void startThrottled() throws Exception {
     services.policy.heal =
-        new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100, null, 10L, null);
+        new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100, null, 10L, null, false);
     await(vertx.deployVerticle(verticle));
     Objects.requireNonNull(services.catalog.claims.poll(10, SECONDS));
-    services.env().bus().publish(ObjectContract.LOAD_REPORTED, new LoadReported(requestMillis));
-    // The load report is delivered asynchronously.
+    wake();
+    // The policy is delivered asynchronously.
     assertNotHealed();
   }
 
@@ -197,9 +197,9 @@ class HealSchedulerTimingTest {
   }
 
   @Test
-  @DisplayName("A9: under load a heal progresses at the configured rate")
-  void throttlesHealUnderLoad() throws Exception {
-    startUnderLoad(1_000);
+  @DisplayName("A9: a heal progresses at the configured rate")
+  void throttlesHeal() throws Exception {
+    startThrottled();
     storeDamaged(1, HealMode.BACKGROUND);
     wake();
     // A shard of 750 kB takes 75 ms.
@@ -209,26 +209,8 @@ class HealSchedulerTimingTest {
   }
 
   @Test
-  void runningHealSpeedsUpWhenLoadEnds() throws Exception {
-    startUnderLoad(1_000);
-    storeDamaged(1, HealMode.BACKGROUND);
-    wake();
-    assertNotHealed();
-    advance(Duration.ofSeconds(2));
-    assertHealedWhileClockIsStopped();
-  }
-
-  @Test
-  void lightLoadDoesNotThrottle() throws Exception {
-    startUnderLoad(999);
-    storeDamaged(1, HealMode.BACKGROUND);
-    wake();
-    assertHealedWhileClockIsStopped();
-  }
-
-  @Test
   void emergencyHealIsNotThrottled() throws Exception {
-    startUnderLoad(1_000);
+    startThrottled();
     storeDamaged(1, HealMode.EMERGENCY);
     wake();
     assertHealedWhileClockIsStopped();
@@ -236,7 +218,7 @@ class HealSchedulerTimingTest {
 
   @Test
   void healIsNotThrottledOnceItFindsNoRedundancyLeft() throws Exception {
-    startUnderLoad(1_000);
+    startThrottled();
     var stored = storeDamaged(1, HealMode.BACKGROUND);
     services.origins.disk("disk-b").files.remove(stored.name(1));
     wake();
@@ -250,7 +232,7 @@ class HealSchedulerTimingTest {
   void obeysEachConcurrencyLimit(int maxHeals, int maxWorkers, int maxOperations) throws Exception {
     services.policy.heal =
         new HealPolicy(
-            1, maxHeals, 300_000, true, true, Map.of(), maxWorkers, 100, null, null, null);
+            1, maxHeals, 300_000, true, true, Map.of(), maxWorkers, 100, null, null, null, false);
     services.policy.maxConcurrentOperations = maxOperations;
     for (int i = 1; i <= 6; i++) {
       services.origins.disk("disk-b").hangOnRead.add(storeDamaged(i, HealMode.BACKGROUND).name(1));

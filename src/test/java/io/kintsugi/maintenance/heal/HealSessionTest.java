@@ -231,7 +231,7 @@ class HealSessionTest {
   @Test
   void stoppingReleasesUnfinishedClaims() throws Exception {
     services.policy.heal =
-        new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100, null, null, null);
+        new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100, null, null, null, false);
     var stored = storeDamaged(1);
     services.origins.disk("disk-b").hangOnRead.add(stored.name(1));
     deploy("process-1");

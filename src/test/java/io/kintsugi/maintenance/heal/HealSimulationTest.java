@@ -100,17 +100,11 @@ class HealSimulationTest {
     services.origins.disk("disk-b").hangOnRead.add(storeDamaged(counter, mode).name(1));
   }
 
-  private void startNodes(int count, boolean clientsBusy) throws Exception {
+  private void startNodes(int count) throws Exception {
     simulation.run(env -> {
       for (int i = 0; i < count; i++) {
         nodes.add(new HealScheduler(env, KeyRing.of(StoredSegment.KEY), () -> false));
         nodes.getLast().start();
-      }
-      if (clientsBusy) {
-        Runnable report =
-            () -> env.bus().publish(ObjectContract.LOAD_REPORTED, new LoadReported(1_000));
-        report.run();
-        env.every(Duration.ofSeconds(1), report);
       }
     });
   }
@@ -130,7 +124,7 @@ class HealSimulationTest {
             100,
             null,
             throttleMbps,
-            null);
+            null, false);
     simulation.run(services.policy::publish);
   }
 
@@ -152,7 +146,7 @@ class HealSimulationTest {
       storeDamaged(i, HealMode.BACKGROUND);
     }
     setPolicy(8, 300_000, true, readBack, 10);
-    startNodes(nodeCount, true);
+    startNodes(nodeCount);
     // The target origin writes each shard and may read it back, at 10,000 bytes per millisecond.
     long idealMillis = (readBack ? 2L : 1L) * heals * SHARD_BYTES / 10_000;
     simulation.advance(Duration.ofMillis(idealMillis - 1));
@@ -162,7 +156,7 @@ class HealSimulationTest {
   }
 
   @Test
-  void originsOwnLimitAppliesWhileClientsAreIdle() throws Exception {
+  void originsOwnLimitAppliesIfItIsLower() throws Exception {
     var limited =
         OriginDefinition.of("disk-a", OriginKind.LOCAL, Map.of()).toBuilder()
             .limits(new TrafficLimits(1_000_000L, null, null))
@@ -174,7 +168,7 @@ class HealSimulationTest {
                 env, new TrafficMeter(env, new OriginConfig.LiveConfig(limited), () -> {}))));
     storeDamaged(1, HealMode.BACKGROUND);
     setPolicy(8, 300_000, true, false, 10);
-    startNodes(1, false);
+    startNodes(1);
     simulation.advance(Duration.ofMillis(600));
     assertThat(outcomes()).isEmpty();
     simulation.advance(Duration.ofMillis(600));
@@ -193,7 +187,7 @@ class HealSimulationTest {
     services.origins.disks.values().forEach(disk -> disk.budgetExhausted = true);
     services.catalog.queueHeal(
         stored, HealMode.BACKGROUND, HealFixture.damages(stored, ShardStatus.MISSING, lost));
-    startNodes(1, false);
+    startNodes(1);
     simulation.advance(Duration.ofMillis(500));
     assertThat(outcomes()).containsExactly(expected);
   }
@@ -202,7 +196,7 @@ class HealSimulationTest {
   void runningHealFollowsLoweredAndRaisedThrottle() throws Exception {
     storeDamaged(1, HealMode.BACKGROUND);
     setPolicy(8, 300_000, true, true, 10);
-    startNodes(1, true);
+    startNodes(1);
     setPolicy(8, 300_000, true, true, 1);
     simulation.advance(Duration.ofMillis(500));
     assertThat(outcomes()).isEmpty();
@@ -216,7 +210,7 @@ class HealSimulationTest {
   void runningHealFollowsChangedReadBack(boolean readBack) throws Exception {
     storeDamaged(1, HealMode.BACKGROUND);
     setPolicy(8, 300_000, true, !readBack, 10);
-    startNodes(1, true);
+    startNodes(1);
     setPolicy(8, 300_000, true, readBack, 10);
     simulation.advance(Duration.ofMillis(500));
     assertThat(outcomes()).containsExactly(HealOutcome.HEALED);
@@ -230,7 +224,7 @@ class HealSimulationTest {
     storeHanging(1, HealMode.BACKGROUND);
     storeHanging(2, HealMode.BACKGROUND);
     storeHanging(3, HealMode.EMERGENCY);
-    startNodes(1, false);
+    startNodes(1);
     setPolicy(1, 300_000, true, true, 10);
     assertThat(outcomes()).containsExactly(HealOutcome.INTERRUPTED, HealOutcome.INTERRUPTED);
     assertThat(services.catalog.activeClaims.values())
@@ -245,7 +239,7 @@ class HealSimulationTest {
   void turningAutomaticHealingOffInterruptsOnlyAutomaticHeals() throws Exception {
     storeHanging(1, HealMode.BACKGROUND);
     storeHanging(2, HealMode.ON_DEMAND);
-    startNodes(1, false);
+    startNodes(1);
     setPolicy(8, 300_000, false, true, 10);
     assertThat(outcomes()).containsExactly(HealOutcome.INTERRUPTED);
     assertThat(services.catalog.activeClaims.values())
@@ -257,7 +251,7 @@ class HealSimulationTest {
   void runningEmergencyHealFollowsChangedTimeout() throws Exception {
     storeHanging(1, HealMode.EMERGENCY);
     setPolicy(8, 1_000, true, true, 10);
-    startNodes(1, false);
+    startNodes(1);
     setPolicy(8, 300_000, true, true, 10);
     simulation.advance(Duration.ofSeconds(2));
     assertThat(outcomes()).isEmpty();

@@ -326,7 +326,7 @@ class HealVerticleTest {
   @Test
   void skipsReadBackWhenVerificationIsDisabled() throws Exception {
     services.policy.heal =
-        new HealPolicy(1, 8, 300_000, true, false, Map.of(), 8, 100, null, null, null);
+        new HealPolicy(1, 8, 300_000, true, false, Map.of(), 8, 100, null, null, null, false);
     var stored = store(new ErasureLayout(4, 2), SIZE, 1);
     deleteShards(stored, 3);
     var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 3));
@@ -470,7 +470,7 @@ class HealVerticleTest {
   @Test
   void healWithoutReadBackIsNotVerified() throws Exception {
     services.policy.heal =
-        new HealPolicy(1, 8, 300_000, true, false, Map.of(), 8, 100, null, null, null);
+        new HealPolicy(1, 8, 300_000, true, false, Map.of(), 8, 100, null, null, null, false);
     var stored = store(new ErasureLayout(4, 2), SIZE, 1);
     flipBit(stored, 4, 5000);
     var completion = heal(stored, HealMode.ON_DEMAND, List.of());
@@ -535,7 +535,7 @@ class HealVerticleTest {
   @Test
   void emergencyHealSkipsHangingSource() throws Exception {
     services.policy.heal =
-        new HealPolicy(1, 8, 3_000, true, true, Map.of(), 8, 100, null, null, null);
+        new HealPolicy(1, 8, 3_000, true, true, Map.of(), 8, 100, null, null, null, false);
     var stored = store(new ErasureLayout(4, 2), SIZE, 1);
     deleteShards(stored, 0);
     services.origins.disk("disk-b").hangOnRead.add(stored.name(1));
@@ -563,7 +563,7 @@ class HealVerticleTest {
           stored, HealMode.BACKGROUND, HealFixture.damages(stored, ShardStatus.MISSING, 1));
     }
     services.policy.heal =
-        new HealPolicy(1, 2, 300_000, true, true, Map.of(), 8, 100, null, null, null);
+        new HealPolicy(1, 2, 300_000, true, true, Map.of(), 8, 100, null, null, null, false);
     deploy();
     int healed = 0;
     for (int i = 1; i < 8; i++) {
@@ -602,7 +602,7 @@ class HealVerticleTest {
   @Test
   void claimsOnlyOnDemandTasksWhenAutoHealIsDisabled() throws Exception {
     services.policy.heal =
-        new HealPolicy(1, 8, 300_000, false, true, Map.of(), 3, 100, null, null, null);
+        new HealPolicy(1, 8, 300_000, false, true, Map.of(), 3, 100, null, null, null, false);
     deploy();
     var claim = Objects.requireNonNull(services.catalog.claims.poll(10, SECONDS));
     assertThat(claim.onDemandOnly()).isTrue();

@@ -3,6 +3,7 @@ package io.kintsugi.maintenance.scan;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogPackContract.RecordPacksVerified;
@@ -383,7 +384,7 @@ class ScanPacksTest {
             true,
             List.of(),
             List.of(),
-            Map.of());
+            Map.of(), ScanSchedule.AUTO);
     var deployment = deploy();
     var request =
         new StartScan(ScanStrategy.FULL, ScanMode.DEEP, List.of(), false, null, Priority.NORMAL);
@@ -423,7 +424,7 @@ class ScanPacksTest {
             true,
             List.of("vip"),
             List.of(),
-            Map.of());
+            Map.of(), ScanSchedule.AUTO);
     store("photos", FIRST, 2);
     store("vip", SECOND, 2);
     deploy();

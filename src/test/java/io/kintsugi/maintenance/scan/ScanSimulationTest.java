@@ -2,6 +2,7 @@ package io.kintsugi.maintenance.scan;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.GetUnitHistory;
@@ -148,7 +149,7 @@ class ScanSimulationTest {
             true,
             priorityBuckets,
             windows,
-            Map.of());
+            Map.of(), ScanSchedule.AUTO);
     simulation.run(services.policy::publish);
   }
 
@@ -239,8 +240,8 @@ class ScanSimulationTest {
     assertThat(startedPartitions()).doesNotHaveDuplicates();
   }
 
-  /// Stores 48 partitions, each of which takes 5 ms, under an otherwise default policy.
-  private void startPeriodicScans(long extraObjects, double deepProbability) throws Exception {
+  /// Stores 48 partitions, each of which takes 5 ms, and scans them daily.
+  private void startPeriodicScans(long extraObjects, ScanSchedule schedule) throws Exception {
     storePartitions(48);
     readsPerUnit = _ -> 1;
     services.catalog.extraObjects = extraObjects;
@@ -250,13 +251,13 @@ class ScanSimulationTest {
             5,
             ScanMode.NORMAL,
             86_400_000,
-            deepProbability,
             0,
-            4,
+            0,
+            null,
             false,
             List.of(),
             List.of(),
-            Map.of());
+            Map.of(), schedule);
     simulation.run(env ->
         env.bus()
             .handle(
@@ -300,7 +301,7 @@ class ScanSimulationTest {
 
   @Test
   void largeStoreGetsQuickCheckAndPartOfDeepPassDaily() throws Exception {
-    startPeriodicScans(2_000_000, 0.1);
+    startPeriodicScans(2_000_000, ScanSchedule.AUTO);
     skip(Duration.ZERO);
     assertThat(checkedAt(VerifyDepth.QUICK)).hasSize(46);
     assertThat(checkedAt(VerifyDepth.DEEP)).containsExactly("000", "001");
@@ -325,7 +326,7 @@ class ScanSimulationTest {
             simulation.env().clock().instant(),
             simulation.env().clock().instant(),
             1));
-    startPeriodicScans(2_000_000, 0.1);
+    startPeriodicScans(2_000_000, ScanSchedule.AUTO);
     skip(Duration.ZERO);
     assertThat(checkedAt(VerifyDepth.QUICK)).isEmpty();
     assertThat(checkedAt(VerifyDepth.DEEP)).containsExactly("000", "001");
@@ -341,14 +342,14 @@ class ScanSimulationTest {
         "scan-1",
         new ScanRow(
             "scan-1", JsonCodec.encodeToString(spec), Priority.HIGH, state, null, ended, ended, 1));
-    startPeriodicScans(2_000_000, 0.1);
+    startPeriodicScans(2_000_000, ScanSchedule.AUTO);
     skip(Duration.ZERO);
     assertThat(scans()).filteredOn(ScanStatus::wholeStore).hasSize(expectedScans);
   }
 
   @Test
   void rollingScanStopsWhenItsTimeIsUpAndContinuesNextDay() throws Exception {
-    startPeriodicScans(2_000_000, 0.1);
+    startPeriodicScans(2_000_000, ScanSchedule.AUTO);
     var gate = Promise.<Void>promise();
     services.origins.readDelay = (_, _, _, _) -> gate.future();
     skip(Duration.ZERO);
@@ -362,10 +363,10 @@ class ScanSimulationTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"0, 0.1", "2000000, 0.2"})
-  void smallStoreOrChangedPolicyKeepsFullScans(long extraObjects, double deepProbability)
+  @CsvSource({"0, AUTO", "2000000, FULL"})
+  void smallStoreOrFullScheduleKeepsFullScans(long extraObjects, ScanSchedule schedule)
       throws Exception {
-    startPeriodicScans(extraObjects, deepProbability);
+    startPeriodicScans(extraObjects, schedule);
     simulation.advance(Duration.ofMillis(1_500));
     assertThat(scans()).hasSize(1).allMatch(ScanStatus::wholeStore);
     assertThat(checkedAt(VerifyDepth.QUICK)).isEmpty();
@@ -381,8 +382,8 @@ class ScanSimulationTest {
     assertThat(packs.stream().map(ScanUnit.Pack::interleavedId).sorted().map(ScanUnit::parse))
         .containsExactlyElementsOf(packs);
     assertThat(services.policy.policies().packTaskLimit(12)).isEqualTo(12);
-    setPolicy(0, 2);
-    assertThat(services.policy.policies().packTaskLimit(12)).isEqualTo(2);
+    setPolicy(0, 4);
+    assertThat(services.policy.policies().packTaskLimit(12)).isEqualTo(4);
   }
 
   @Test

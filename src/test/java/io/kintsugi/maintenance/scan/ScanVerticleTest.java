@@ -5,6 +5,7 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogScanContract.SaveScan;
@@ -158,7 +159,7 @@ class ScanVerticleTest {
         true,
         priorityBuckets,
         List.of(),
-        Map.of());
+        Map.of(), ScanSchedule.AUTO);
   }
 
   private List<Damage> damages() {
@@ -536,7 +537,7 @@ class ScanVerticleTest {
             true,
             List.of(),
             List.of(),
-            Map.of());
+            Map.of(), ScanSchedule.AUTO);
     deploy();
     var end = next(ended);
     var status = call(ScanContract.GET_SCAN, new ScanId(end.scanId()));
@@ -561,7 +562,7 @@ class ScanVerticleTest {
             true,
             List.of(),
             List.of(),
-            Map.of());
+            Map.of(), ScanSchedule.AUTO);
     deploy();
     next(checks);
     var id = services.catalog.scans.keySet().iterator().next();
@@ -651,7 +652,7 @@ class ScanVerticleTest {
             true,
             List.of(),
             List.of(),
-            Map.of());
+            Map.of(), ScanSchedule.AUTO);
     services.policy.maxConcurrentOperations = maxOperations;
     for (int i = 0; i < 5; i++) {
       services.origins.hangingUnits.put(store("photos", 1 + 256 * i).partition(), true);
@@ -683,7 +684,7 @@ class ScanVerticleTest {
             skipSystem,
             List.of(),
             List.of(),
-            Map.of());
+            Map.of(), ScanSchedule.AUTO);
     deploy();
     var status = call(ScanContract.GET_SCAN, new ScanId(next(ended).scanId()));
     assertThat(status.mode()).isEqualTo(mode);

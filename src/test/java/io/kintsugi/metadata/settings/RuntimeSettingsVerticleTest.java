@@ -3,6 +3,10 @@ package io.kintsugi.metadata.settings;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.ChangeHealPolicy;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.ParameterizedTest;
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
@@ -45,7 +49,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(60)
 class RuntimeSettingsVerticleTest {
   private static final ChangeScanPolicy EMPTY_CHANGE =
-      new ChangeScanPolicy(null, null, null, null, null, null, null, null, null, null);
+      new ChangeScanPolicy(null, null, null, null, null, null, null, null, null, null, null);
 
   private final Map<String, PolicyRow> rows = new ConcurrentHashMap<>();
   private final BlockingQueue<Policies> published = new ArrayBlockingQueue<>(100);
@@ -107,7 +111,7 @@ class RuntimeSettingsVerticleTest {
   }
 
   private static ChangeScanPolicy interval(@Nullable Long ifVersion, long millis) {
-    return new ChangeScanPolicy(ifVersion, null, millis, null, null, null, null, null, null, null);
+    return new ChangeScanPolicy(ifVersion, null, millis, null, null, null, null, null, null, null, null);
   }
 
   @AfterEach
@@ -154,6 +158,83 @@ class RuntimeSettingsVerticleTest {
     assertThat(currentPolicies()).isEqualTo(before);
   }
 
+  private Policies setLimits(int scanners, long throttleMbps) {
+    request(
+        RuntimeSettingsContract.CHANGE_SCAN_POLICY,
+        new ChangeScanPolicy(null, null, null, null, null, scanners, null, null, null, null, null));
+    return request(
+        RuntimeSettingsContract.CHANGE_HEAL_POLICY,
+        new ChangeHealPolicy(null, null, null, null, null, null, null, throttleMbps, null, null));
+  }
+
+  /// Stores the policies as store format 4 did.
+  private void storeFormerPolicies(String schedule, int scanners, @Nullable Long throttleMbps) {
+    var scan =
+        """
+        {"version":1,"defaultScanMode":"%s","defaultScanIntervalMillis":%s,
+         "deepScanProbability":%s,"skipSystemObjects":%s,"bandwidthLimitMbps":7,
+         "priorityBuckets":[],"scanWindows":[],"maxVerificationAgeMillis":{},"concurrentScanners":%s}
+        """
+            .formatted((Object[]) (schedule + " " + scanners).split(" ", -1));
+    var heal =
+        """
+        {"version":1,"maxConcurrentHeals":8,"emergencyHealTimeoutMillis":300000,
+         "autoHealEnabled":true,"healVerificationRequired":true,"priorityMapping":{},
+         "maxWorkers":16,"queueCapacity":100,"throttleMbps":%s}
+        """
+            .formatted(throttleMbps);
+    rows.put("scan", new PolicyRow("scan", scan, 1));
+    rows.put("heal", new PolicyRow("heal", heal, 1));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "Normal 86400000 0.1 false,  4,   , AUTO,  ,   , false",
+    "Normal 86400000 0.1 false,  4, 50, AUTO,  ,   , false",
+    "Normal 172800000 0.1 false, 5, 49, FULL, 5, 49, false",
+    "Deep 86400000 0.1 false,    3, 51, FULL, 3, 51, true",
+    "Normal 86400000 0.2 false,  4, 50, FULL,  ,   , false",
+    "Normal 86400000 0.1 true,   4, 50, FULL,  ,   , false"
+  })
+  void formerSwitchesBecomeExplicit(
+      String storedSchedule,
+      int storedScanners,
+      @Nullable Long storedThrottle,
+      ScanSchedule schedule,
+      @Nullable Integer scanners,
+      @Nullable Long throttleMbps,
+      boolean favorRepairs) {
+    storeFormerPolicies(storedSchedule, storedScanners, storedThrottle);
+    deploy();
+    var policies = currentPolicies();
+    assertThat(policies.scan().schedule()).isEqualTo(schedule);
+    assertThat(policies.scan().concurrentScanners()).isEqualTo(scanners);
+    assertThat(policies.heal().throttleMbps()).isEqualTo(throttleMbps);
+    assertThat(policies.heal().favorRepairs()).isEqualTo(favorRepairs);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"4, 50", "5, 51"})
+  void numberThatIsSetAfterTheUpgradeMeansItself(int scanners, long throttleMbps) {
+    storeFormerPolicies("Normal 86400000 0.1 false", 4, 50L);
+    var id = deploy();
+    assertThat(currentPolicies().packTaskLimit(12)).isEqualTo(12);
+    setLimits(scanners, throttleMbps);
+    request(RuntimeSettingsContract.CHANGE_SCAN_POLICY, interval(null, 172_800_000));
+    vertx.undeploy(id).await();
+    deploy();
+    var policies = currentPolicies();
+    assertThat(policies.packTaskLimit(12)).isEqualTo(scanners);
+    assertThat(policies.scan().schedule()).isEqualTo(ScanSchedule.AUTO);
+    assertThat(policies.heal().throttleMbps()).isEqualTo(throttleMbps);
+    assertThat(policies.heal().favorRepairs()).isFalse();
+
+    var automatic = setLimits(RuntimeSettingsContract.AUTO, RuntimeSettingsContract.AUTO);
+    assertThat(automatic.packTaskLimit(12)).isEqualTo(12);
+    assertThat(automatic.scanTaskLimit()).isEqualTo(4);
+    assertThat(automatic.heal().throttleMbps()).isNull();
+  }
+
   @Test
   void rejectsStaleVersion() {
     deploy();
@@ -175,7 +256,7 @@ class RuntimeSettingsVerticleTest {
         expectFailure(
             RuntimeSettingsContract.CHANGE_SCAN_POLICY,
             new ChangeScanPolicy(
-                null, null, null, 2.0, -1L, 0, null, List.of("NOT A BUCKET"), null, null));
+                null, null, null, 2.0, -1L, 0, null, List.of("NOT A BUCKET"), null, null, null));
     assertThat(several.code()).isEqualTo(FailureCode.VALIDATION_ERROR);
     assertThat(several.details())
         .containsOnlyKeys(

@@ -491,11 +491,10 @@ class OriginVerifyTest {
   }
 
   @Test
-  void scansAndHealsShareTheThrottleWhileClientsAreBusy() throws Exception {
+  void scansAndHealsShareTheThrottle() throws Exception {
     var policy = new FakeRuntimeSettings();
-    policy.heal = new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100, null, 2L, null);
+    policy.heal = new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100, null, 2L, null, false);
     fixture.publish(RuntimeSettingsContract.POLICIES_CHANGED, policy.policies());
-    fixture.publish(ObjectContract.LOAD_REPORTED, new ObjectContract.LoadReported(1_000));
 
     long startNanos = System.nanoTime();
     fixture.request(

@@ -13,20 +13,50 @@ import io.vertx.core.json.JsonObject;
 import java.util.List;
 
 /// Converts between protobuf messages and the JSON of the REST API, matching fields by name.
+///
+/// A number that can be `"auto"` in JSON has a flag `NAME_auto` beside it in the message.
 final class ProtoJsonMapper {
   /// A field that REST gains later must not break gRPC clients; a test reports the difference.
   private static final JsonFormat.Parser PARSER = JsonFormat.parser().ignoringUnknownFields();
+
+  private static final String AUTO = "auto";
+  private static final String AUTO_FLAG_SUFFIX = "_auto";
 
   private ProtoJsonMapper() {}
 
   static Message toMessage(JsonObject json, Descriptor type) {
     var builder = DynamicMessage.newBuilder(type);
     try {
-      PARSER.merge(json.encode(), builder);
+      PARSER.merge(withAutoFlags(json, type).encode(), builder);
     } catch (InvalidProtocolBufferException e) {
       throw new IllegalStateException("Cannot convert a response to " + type.getName(), e);
     }
     return builder.build();
+  }
+
+  private static JsonObject withAutoFlags(JsonObject json, Descriptor type) {
+    var result = new JsonObject();
+    for (var entry : json) {
+      var flag = entry.getKey() + AUTO_FLAG_SUFFIX;
+      if (AUTO.equals(entry.getValue()) && type.findFieldByName(flag) != null) {
+        result.put(flag, true);
+      } else {
+        result.put(entry.getKey(), entry.getValue());
+      }
+    }
+    return result;
+  }
+
+  private static void replaceAutoFlags(JsonObject json) throws KintsugiException {
+    for (var flag : List.copyOf(json.fieldNames())) {
+      if (flag.endsWith(AUTO_FLAG_SUFFIX)) {
+        var name = flag.substring(0, flag.length() - AUTO_FLAG_SUFFIX.length());
+        if (json.containsKey(name)) {
+          throw KintsugiException.invalid("Set either %s or %s, not both".formatted(name, flag));
+        }
+        json.put(name, AUTO).remove(flag);
+      }
+    }
   }
 
   /// Converts the fields that are set. Unlike [JsonFormat], it keeps 64-bit integers as numbers.
@@ -45,6 +75,7 @@ final class ProtoJsonMapper {
             json.put(
                 field.getName(),
                 field.isMapField() ? toJsonMap((List<?>) value) : toJsonValue(value)));
+    replaceAutoFlags(json);
     return json;
   }
 

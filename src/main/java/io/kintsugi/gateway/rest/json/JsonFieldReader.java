@@ -124,6 +124,11 @@ public final class JsonFieldReader {
   }
 
   private <T> @Nullable T wholeNumber(String name, Function<BigDecimal, T> narrow) {
+    // A pattern such as ^auto$ also admits its keyword followed by a line break.
+    if (!isRejected(name) && json.getValue(name) instanceof String text) {
+      reject(name, "must be a number, not " + JsonBodyParser.quote(text));
+      return null;
+    }
     var number = isRejected(name) ? null : json.getNumber(name);
     try {
       return number == null ? null : narrow.apply(new BigDecimal(number.toString()));

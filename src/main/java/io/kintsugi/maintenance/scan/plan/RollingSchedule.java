@@ -13,11 +13,11 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/// The default schedule of a store that is too large to be scanned completely every day.
+/// The automatic schedule of a store that is too large to be scanned completely every day.
 ///
-/// Two _rolling scans_ run back to back each day, a Quick and a Deep one. Both start with the units
-/// that have waited longest and stop when their time is up. Their only state is the coverage in the
-/// catalog, so what one leaves comes first on the next day.
+/// Two _rolling scans_ run back to back in each scan interval, by default daily: a Quick and a Deep
+/// one. Both start with the units that have waited longest and stop when their time is up. Their
+/// only state is the coverage in the catalog, so what one leaves comes first the next time.
 @Pure
 public final class RollingSchedule {
   /// Leaves six days to catch up before the alert on data that is unverified for 30 days.
@@ -42,14 +42,6 @@ public final class RollingSchedule {
   public record UnitAge(String unitId, Instant everywhere, Instant anywhere) {}
 
   private RollingSchedule() {}
-
-  /// Returns whether the fields that describe periodic scans all have their defaults.
-  public static boolean isAllowedBy(ScanPolicy policy) {
-    return policy.defaultScanMode() == ScanMode.NORMAL
-        && policy.defaultScanIntervalMillis() == ScanPolicy.DEFAULT_INTERVAL_MILLIS
-        && policy.deepScanProbability() == ScanPolicy.DEFAULT_DEEP_PROBABILITY
-        && !policy.skipSystemObjects();
-  }
 
   public static boolean isLarge(long objects, long storedBytes) {
     return objects > MAX_SMALL_OBJECTS || storedBytes > MAX_SMALL_BYTES;

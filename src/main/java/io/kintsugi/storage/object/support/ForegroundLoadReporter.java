@@ -8,7 +8,7 @@ import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.function.Function;
 
-/// Publishes the time spent on client requests so that background work can yield.
+/// Publishes the time spent on client requests so that garbage collection can yield.
 public final class ForegroundLoadReporter {
   private static final Duration PERIOD = Duration.ofMillis(250);
 

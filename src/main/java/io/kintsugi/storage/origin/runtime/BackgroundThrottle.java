@@ -1,6 +1,5 @@
 package io.kintsugi.storage.origin.runtime;
 
-import io.kintsugi.common.throttle.ClientLoadMonitor;
 import io.kintsugi.contract.maintenance.ScanContract;
 import io.kintsugi.contract.maintenance.ScanContract.AcquireScanBandwidth;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract;
@@ -18,9 +17,10 @@ import org.jspecify.annotations.Nullable;
 
 /// Applies the operator's limits to the background I/O of one origin. Confined to its context.
 ///
-/// While clients are busy, all scans and heals share the heal policy's rate, if it is set. Reads
-/// for a scan also wait for the scan service, which holds the bandwidth limit of all origins
-/// together. The origin's own limit, which its [TrafficMeter] holds, applies at all times.
+/// All scans and heals share the heal policy's rate, if it is set, and the origin's own limit, which
+/// its [TrafficMeter] holds. Reads for a scan also wait for the scan service, which holds the
+/// bandwidth limit of all origins together. These are plain caps: it is the device's scheduler that
+/// makes background work yield to clients.
 public final class BackgroundThrottle {
   private static final long BYTES_PER_MEGABYTE = 1_000_000;
 
@@ -32,30 +32,26 @@ public final class BackgroundThrottle {
   private static final long MIN_SCAN_REQUEST_BYTES = 65_536;
 
   private final RuntimeEnvironment env;
-  private final ClientLoadMonitor clientLoad;
   private final ByteRateLimiter limiter;
   private final TrafficMeter traffic;
-  private long limitMbps = HealPolicy.DEFAULT_THROTTLE_MBPS;
-  private boolean policyLoaded;
+  private @Nullable HealPolicy policy;
+  private boolean loadingPolicy;
   private long unreportedScanBytes;
   private Future<?> lastScanRequest = Future.succeededFuture();
 
   public BackgroundThrottle(RuntimeEnvironment env, TrafficMeter traffic) {
     this.traffic = traffic;
     this.env = env;
-    clientLoad = new ClientLoadMonitor(env);
     limiter = new ByteRateLimiter(env, this::bytesPerSecond);
   }
 
   public void start() {
-    clientLoad.start();
     env.bus().subscribe(RuntimeSettingsContract.POLICIES_CHANGED, this::applyPolicies);
-    // The policy service may not be running yet when the throttle starts.
-    env.bus().subscribe(ObjectContract.LOAD_REPORTED, _ -> loadPoliciesOnce());
   }
 
   /// Completes when the caller may transfer this many bytes to or from the origin. Never fails.
   public Future<Void> acquire(long bytes, boolean download) {
+    loadPolicyIfUnknown();
     return Future.all(
             limiter.acquire(Math.max(bytes, MIN_COST_BYTES)), traffic.acquire(bytes, download))
         .mapEmpty();
@@ -65,7 +61,7 @@ public final class BackgroundThrottle {
   /// completes when the read may start, and fails if the scan task has ended.
   ///
   /// @param scanTaskId the scan task whose bandwidth limit applies, or null for none
-  /// @param throttled whether reads are slowed down while clients are busy
+  /// @param throttled whether the heal policy's rate and the origin's limit apply
   public LongFunction<Future<Void>> readPermits(@Nullable Long scanTaskId, boolean throttled) {
     return bytes -> {
       traffic.recordOperation(bytes, 0);
@@ -94,30 +90,32 @@ public final class BackgroundThrottle {
     return lastScanRequest;
   }
 
-  /// Returns whether the operator has set a higher rate than the guaranteed share provides.
+  /// Returns whether repairs compete with clients instead of yielding to them.
   boolean favorsRepairs() {
-    return limitMbps > HealPolicy.DEFAULT_THROTTLE_MBPS;
+    return policy != null && policy.favorRepairs();
   }
 
   private long bytesPerSecond() {
-    boolean fixed = limitMbps != HealPolicy.DEFAULT_THROTTLE_MBPS;
-    return fixed && clientLoad.isBusy() ? limitMbps * BYTES_PER_MEGABYTE : 0;
+    var limitMbps = policy == null ? null : policy.throttleMbps();
+    return limitMbps == null ? 0 : limitMbps * BYTES_PER_MEGABYTE;
   }
 
-  private void loadPoliciesOnce() {
-    if (!policyLoaded) {
+  /// An origin that is added to a running node has missed the publication of the policies.
+  private void loadPolicyIfUnknown() {
+    if (policy == null && !loadingPolicy) {
+      loadingPolicy = true;
       env.bus()
           .request(RuntimeSettingsContract.GET_POLICIES, new GetPolicies())
-          .onSuccess(policies -> {
-            if (!policyLoaded) {
-              applyPolicies(policies);
+          .onComplete(loaded -> {
+            loadingPolicy = false;
+            if (loaded.succeeded() && policy == null) {
+              applyPolicies(loaded.result());
             }
           });
     }
   }
 
   private void applyPolicies(Policies policies) {
-    policyLoaded = true;
-    limitMbps = policies.heal().effectiveThrottleMbps();
+    policy = policies.heal();
   }
 }

@@ -625,7 +625,6 @@ public final class ShardOrigin extends AbstractOrigin {
 
   /// Starts a sequence of operations.
   public IoStream newStream(IoClass ioClass) {
-    // A higher rate that the operator has chosen for repairs takes the place of their share.
     var effective =
         ioClass == IoClass.REPAIR && throttle.favorsRepairs() ? IoClass.URGENT : ioClass;
     return new IoStream(ioExecutor, backgroundQueue, effective, !liveConfig.remote());

@@ -22,10 +22,11 @@ function PolicyCard({ title, resource, put, fields }) {
 }
 
 const scanFields = (policy) => html`
+  <${Field} name="schedule" label="Schedule" options=${['auto', 'full']} value=${policy.schedule} help="With auto, a large store is scanned in parts. Mode, share and skipping apply to full scans." />
   <${Field} half name="default_scan_mode" label="Mode" options=${['Quick', 'Normal', 'Deep']} value=${policy.default_scan_mode} />
   <${Field} half name="default_scan_interval" label="Interval" required value=${policy.default_scan_interval} help="For example 30m or 24h." />
   <${Field} half name="deep_scan_probability" label="Share verified in depth" type="number" min="0" max="1" step="any" required value=${policy.deep_scan_probability} help="From 0 to 1." />
-  <${Field} half name="concurrent_scanners" label="Concurrent scanners" type="number" min="1" required value=${policy.concurrent_scanners} />
+  <${Field} half name="concurrent_scanners" label="Concurrent scanners" required value=${policy.concurrent_scanners} help="A number, or auto." />
   <${Field} name="bandwidth_limit_mbps" label="Bandwidth limit (MB/s)" type="number" min="0" value=${policy.bandwidth_limit_mbps} help="0 is unlimited." />
   <${Field} name="priority_buckets" label="Buckets to scan first" value=${policy.priority_buckets.join(', ')} help="Separate names with commas." />
   <${Field} name="scan_windows" label="Scan windows (UTC)" value=${policy.scan_windows.join(', ')} placeholder="Any time" help="For example 22:00-06:00. Scans of High priority ignore them." />
@@ -34,14 +35,18 @@ const scanFields = (policy) => html`
 
 const healFields = (policy) => html`
   <${Field} half name="max_concurrent_heals" label="Concurrent heals" type="number" min="1" required value=${policy.max_concurrent_heals} />
-  <${Field} half name="throttle_mbps" label="Rate under load (MB/s)" type="number" min="10" value=${policy.throttle_mbps} help="Per origin. The default of 50 also uses idle disk time." />
+  <${Field} half name="throttle_mbps" label="Rate limit (MB/s)" required value=${policy.throttle_mbps} help="Per origin, for heals and scans. A number, or auto." />
   <${Field} half name="rebuild_after" label="Rebuild after" value=${policy.rebuild_after} help="How long an origin may be down, such as 30m, or never." />
   <${Field} half name="emergency_heal_timeout" label="Emergency timeout" required value=${policy.emergency_heal_timeout} />
   ${BUCKET_CLASSES.map((name) => html`
     <${Field} half name=${name} label="Priority of ${format.words(name).toLowerCase()}" options=${PRIORITIES} value=${policy.priority_mapping[name]} />`)}
   <${Field} name="auto_heal_enabled" label="Heal damage automatically" type="checkbox" value=${policy.auto_heal_enabled} />
   <${Field} name="heal_verification_required" label="Read back every rebuilt shard" type="checkbox" value=${policy.heal_verification_required} />
+  <${Field} name="favor_repairs" label="Let repairs compete with clients" type="checkbox" value=${policy.favor_repairs} />
   <${Field} name="restripe_paused" label="Pause restriping to new layouts" type="checkbox" value=${policy.restripe_paused} />`;
+
+/** Other text is sent as it is, for the server to accept as auto or to refuse. */
+const numberOrText = (text) => (/^\s*\d+\s*$/.test(text) ? Number(text) : text.trim());
 
 function scanBody(values, policy) {
   const ages = Object.fromEntries(Object.keys(policy.max_verification_age).map((bucket) => [bucket, 'never']));
@@ -51,6 +56,7 @@ function scanBody(values, policy) {
   }
   return {
     ...values,
+    concurrent_scanners: numberOrText(values.concurrent_scanners),
     priority_buckets: format.list(values.priority_buckets),
     scan_windows: format.list(values.scan_windows),
     max_verification_age: ages,
@@ -58,7 +64,7 @@ function scanBody(values, policy) {
 }
 
 function healBody(values) {
-  const body = { ...values, priority_mapping: {} };
+  const body = { ...values, throttle_mbps: numberOrText(values.throttle_mbps), priority_mapping: {} };
   for (const name of BUCKET_CLASSES) {
     body.priority_mapping[name] = values[name];
     delete body[name];

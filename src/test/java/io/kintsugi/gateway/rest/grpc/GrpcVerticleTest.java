@@ -307,6 +307,17 @@ class GrpcVerticleTest {
   }
 
   @Test
+  void automaticLimitIsAFlagBesideTheNumber() {
+    var policy = client.call("PutHealPolicy", "{\"throttle_mbps_auto\": true}", admin).result();
+    assertThat(stubs.lastRequest(RuntimeSettingsContract.CHANGE_HEAL_POLICY).throttleMbps())
+        .isEqualTo(RuntimeSettingsContract.AUTO);
+    assertThat(policy.getMap()).containsEntry("throttle_mbps_auto", true).doesNotContainKey("throttle_mbps");
+    var both = "{\"concurrent_scanners_auto\": true, \"concurrent_scanners\": 4}";
+    assertThat(client.call("PutScanPolicy", both, admin).status())
+        .isEqualTo(GrpcStatus.INVALID_ARGUMENT);
+  }
+
+  @Test
   void retentionChangeKeepsRulesUnlessTheyAreGivenOrCleared() {
     var change = RetentionContract.CHANGE_RETENTION_POLICY;
     client.call("PutRetentionPolicy", "{\"metrics\": \"1h\"}", admin).result();

@@ -31,7 +31,7 @@ class OutagePolicyTest {
 
   private static HealPolicy policy(@Nullable Long rebuildAfterMillis) {
     return new HealPolicy(
-        1, 8, 300_000, true, true, Map.of(), 8, 100, rebuildAfterMillis, null, null);
+        1, 8, 300_000, true, true, Map.of(), 8, 100, rebuildAfterMillis, null, null, false);
   }
 
   /// Runs one check and stores its decision as the catalog would.

@@ -2,6 +2,7 @@ package io.kintsugi.maintenance.scan.plan;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ScanPolicy;
 import io.kintsugi.contract.model.scan.ScanMode;
 import io.kintsugi.core.format.StoragePaths;
@@ -79,9 +80,8 @@ class RollingScheduleTest {
             false,
             List.of(),
             List.of("18:00-08:00"),
-            Map.of());
+            Map.of(), ScanSchedule.AUTO);
     var active = Duration.ofHours(10);
-    assertThat(RollingSchedule.isAllowedBy(policy)).isTrue();
     assertThat(RollingSchedule.isTimeUp(policy, ScanMode.DEEP, active, active)).isFalse();
     assertThat(RollingSchedule.isTimeUp(policy, ScanMode.DEEP, active, Duration.ofDays(1)))
         .isTrue();

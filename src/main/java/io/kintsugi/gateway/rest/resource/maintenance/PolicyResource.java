@@ -1,5 +1,7 @@
 package io.kintsugi.gateway.rest.resource.maintenance;
 
+import java.util.Objects;
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ChangeHealPolicy;
@@ -34,6 +36,9 @@ public record PolicyResource(MessageBus bus) {
   private static final String REBUILD_AFTER = "rebuild_after";
   private static final String MAX_VERIFICATION_AGE = "max_verification_age";
   private static final String NEVER = "never";
+  private static final String AUTO = "auto";
+  private static final String CONCURRENT_SCANNERS = "concurrent_scanners";
+  private static final String THROTTLE_MBPS = "throttle_mbps";
 
   public List<RestRoute> routes() {
     return List.of(
@@ -62,11 +67,12 @@ public record PolicyResource(MessageBus bus) {
         duration(body, "default_scan_interval"),
         body.number("deep_scan_probability"),
         body.longValue("bandwidth_limit_mbps"),
-        body.intValue("concurrent_scanners"),
+        body.isKeyword(CONCURRENT_SCANNERS, AUTO) ? Integer.valueOf(RuntimeSettingsContract.AUTO) : body.intValue(CONCURRENT_SCANNERS),
         body.flag("skip_system_objects"),
         body.texts("priority_buckets"),
         body.texts("scan_windows"),
-        readMaxAges(body));
+        readMaxAges(body),
+ body.choice("schedule", ScanSchedule.class));
   }
 
   private static @Nullable Map<String, Long> readMaxAges(JsonFieldReader body) {
@@ -101,8 +107,9 @@ public record PolicyResource(MessageBus bus) {
         body.flag("heal_verification_required"),
         readPriorityMapping(body.object("priority_mapping")),
         rebuildAfter(body),
-        body.longValue("throttle_mbps"),
-        body.flag("restripe_paused"));
+        body.isKeyword(THROTTLE_MBPS, AUTO) ? Long.valueOf(RuntimeSettingsContract.AUTO) : body.longValue(THROTTLE_MBPS),
+        body.flag("restripe_paused"),
+ body.flag("favor_repairs"));
   }
 
   /// Zero and `never` both disable the automatic rebuild.
@@ -158,12 +165,13 @@ public record PolicyResource(MessageBus bus) {
     var body =
         new JsonObject()
             .put("version", policy.version())
+            .put("schedule", policy.schedule().label())
             .put("default_scan_mode", policy.defaultScanMode().toString())
             .put("default_scan_interval", DurationFormat.formatExact(intervalMillis))
             .put("default_scan_interval_seconds", JsonNumbers.seconds(intervalMillis))
             .put("deep_scan_probability", policy.deepScanProbability())
             .put("bandwidth_limit_mbps", policy.bandwidthLimitMbps())
-            .put("concurrent_scanners", policy.concurrentScanners())
+            .put(CONCURRENT_SCANNERS, Objects.requireNonNullElse(policy.concurrentScanners(), AUTO))
             .put("skip_system_objects", policy.skipSystemObjects())
             .put("priority_buckets", new JsonArray(List.copyOf(policy.priorityBuckets())))
             .put("scan_windows", new JsonArray(policy.scanWindows()));
@@ -185,7 +193,8 @@ public record PolicyResource(MessageBus bus) {
         new JsonObject()
             .put("version", policy.version())
             .put("max_concurrent_heals", policy.maxConcurrentHeals())
-            .put("throttle_mbps", policy.effectiveThrottleMbps())
+            .put(THROTTLE_MBPS, Objects.requireNonNullElse(policy.throttleMbps(), AUTO))
+.put("favor_repairs", policy.favorRepairs())
             .put("restripe_paused", policy.pausesRestripes())
             .put("emergency_heal_timeout", DurationFormat.formatExact(timeoutMillis))
             .put("emergency_heal_timeout_seconds", JsonNumbers.seconds(timeoutMillis))

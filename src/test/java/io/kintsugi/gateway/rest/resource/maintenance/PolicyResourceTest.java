@@ -2,6 +2,7 @@ package io.kintsugi.gateway.rest.resource.maintenance;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract;
 import io.kintsugi.contract.origin.OutageContract;
 import io.kintsugi.gateway.rest.RestFixture;
@@ -45,7 +46,7 @@ class PolicyResourceTest extends RestFixture {
                 true,
                 List.of("critical-data", "user-data"),
                 null,
-                null));
+                null, null));
   }
 
   @Test
@@ -69,6 +70,29 @@ class PolicyResourceTest extends RestFixture {
                 .lastRequest(RuntimeSettingsContract.CHANGE_HEAL_POLICY)
                 .emergencyHealTimeoutMillis())
         .isEqualTo(300_000);
+  }
+
+  @Test
+  void limitsAndScheduleCanBeAutomatic() {
+    client.call("PUT", "/admin/policy/scan", "{\"concurrent_scanners\":\"auto\",\"schedule\":\"full\"}");
+    var scan = stubs.lastRequest(RuntimeSettingsContract.CHANGE_SCAN_POLICY);
+    assertThat(scan.concurrentScanners()).isEqualTo(RuntimeSettingsContract.AUTO);
+    assertThat(scan.schedule()).isEqualTo(ScanSchedule.FULL);
+    var response =
+        client.call("PUT", "/admin/policy/heal", "{\"throttle_mbps\":\"auto\",\"favor_repairs\":true}");
+    assertThat(response.data().getValue("throttle_mbps")).isEqualTo("auto");
+    var heal = stubs.lastRequest(RuntimeSettingsContract.CHANGE_HEAL_POLICY);
+    assertThat(heal.throttleMbps()).isEqualTo(RuntimeSettingsContract.AUTO);
+    assertThat(heal.favorRepairs()).isTrue();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"scan, concurrent_scanners", "heal, throttle_mbps", "scan, schedule"})
+  void nothingElseStandsForAutomatic(String policy, String field) {
+    for (var value : List.of("-1", "0", "\"fast\"", "\"20\"", "\"auto\\n\"", "true", "20.5")) {
+      var body = "{\"%s\":%s}".formatted(field, value);
+      assertThat(client.call("PUT", "/admin/policy/" + policy, body).status()).as(body).isEqualTo(400);
+    }
   }
 
   @ParameterizedTest

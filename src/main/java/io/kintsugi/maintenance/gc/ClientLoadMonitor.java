@@ -1,29 +1,30 @@
-package io.kintsugi.common.throttle;
+package io.kintsugi.maintenance.gc;
 
 import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.object.ObjectContract.LoadReported;
 import io.kintsugi.core.RuntimeEnvironment;
 import java.time.Duration;
 
-/// Tells whether clients are busy, which is when heals and scans are throttled.
+/// Tells whether clients are busy, which is when garbage collection leaves them the catalog's time.
+/// The schedulers of the devices cannot do that, because they do not see the database.
 ///
 /// Clients are busy if the durations of their requests add up to half of the most recent [#WINDOW].
-/// Load reports expire, so a lost event cannot leave the throttle on. Confined to one event loop.
-public final class ClientLoadMonitor {
+/// Load reports expire, so a lost event cannot slow it down for good. Confined to one event loop.
+final class ClientLoadMonitor {
   private static final Duration WINDOW = Duration.ofSeconds(2);
 
   private final RuntimeEnvironment env;
   private long recentRequestMillis;
 
-  public ClientLoadMonitor(RuntimeEnvironment env) {
+  ClientLoadMonitor(RuntimeEnvironment env) {
     this.env = env;
   }
 
-  public void start() {
+  void start() {
     env.bus().subscribe(ObjectContract.LOAD_REPORTED, this::onLoadReported);
   }
 
-  public boolean isBusy() {
+  boolean isBusy() {
     return recentRequestMillis >= WINDOW.toMillis() / 2;
   }
 
