@@ -1,12 +1,12 @@
 package io.kintsugi.testing;
 
-import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.HealPolicy;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.Policies;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ScanPolicy;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.SystemState;
 import io.kintsugi.contract.model.scan.ScanMode;
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.model.task.RunState;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
@@ -28,7 +28,8 @@ public final class FakeRuntimeSettings {
           true,
           List.of(),
           List.of(),
-          Map.of(), ScanSchedule.AUTO);
+          Map.of(),
+          ScanSchedule.AUTO);
   public volatile HealPolicy heal =
       new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100, null, null, null, false);
   public volatile RunState status = RunState.RUNNING;

@@ -1,7 +1,5 @@
 package io.kintsugi.common.journal;
 
-import java.util.Objects;
-import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.HealPolicy;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ScanPolicy;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.SystemState;
@@ -11,6 +9,7 @@ import io.kintsugi.contract.model.bucket.ObjectLockConfiguration.DefaultRetentio
 import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.model.object.ObjectRetention;
 import io.kintsugi.contract.model.scan.ScanMode;
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.model.task.RunState;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.origin.PoolConfig;
@@ -32,6 +31,7 @@ import io.kintsugi.core.changelog.PolicyDocuments.StoredScanPolicy;
 import io.kintsugi.core.changelog.PolicyDocuments.StoredSystemState;
 import java.util.EnumSet;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
@@ -49,12 +49,13 @@ public final class StoredPolicyCodec {
             policy.defaultScanIntervalMillis(),
             policy.deepScanProbability(),
             policy.bandwidthLimitMbps(),
-            Objects.requireNonNullElse(policy.concurrentScanners(), StoredPolicyUpgrade.AUTO_SCANNERS),
+            Objects.requireNonNullElse(
+                policy.concurrentScanners(), StoredPolicyUpgrade.AUTO_SCANNERS),
             policy.skipSystemObjects(),
             policy.priorityBuckets(),
             policy.scanWindows(),
             policy.maxVerificationAgeMillis(),
- policy.schedule().label()));
+            policy.schedule().label()));
   }
 
   public static String encode(HealPolicy policy) {
@@ -71,7 +72,7 @@ public final class StoredPolicyCodec {
             policy.rebuildAfterMillis(),
             policy.throttleMbps(),
             policy.restripePaused(),
- policy.favorRepairs()));
+            policy.favorRepairs()));
   }
 
   public static String encode(SystemState state) {
@@ -133,7 +134,7 @@ public final class StoredPolicyCodec {
         policy.priorityBuckets(),
         policy.scanWindows(),
         policy.maxVerificationAgeMillis(),
- LabeledEnum.parse(ScanSchedule.class, Objects.requireNonNull(policy.schedule())));
+        LabeledEnum.parse(ScanSchedule.class, Objects.requireNonNull(policy.schedule())));
   }
 
   public static HealPolicy decodeHealPolicy(String json) {
@@ -150,7 +151,7 @@ public final class StoredPolicyCodec {
         policy.rebuildAfterMillis(),
         policy.throttleMbps(),
         policy.restripePaused(),
- Objects.requireNonNull(policy.favorRepairs()));
+        Objects.requireNonNull(policy.favorRepairs()));
   }
 
   public static SystemState decodeSystemState(String json) {

@@ -40,7 +40,9 @@ final class StoredPolicyUpgrade {
         policy.defaultScanIntervalMillis(),
         policy.deepScanProbability(),
         policy.bandwidthLimitMbps(),
-        policy.concurrentScanners() == FORMER_SCANNERS ? AUTO_SCANNERS : policy.concurrentScanners(),
+        policy.concurrentScanners() == FORMER_SCANNERS
+            ? AUTO_SCANNERS
+            : policy.concurrentScanners(),
         policy.skipSystemObjects(),
         policy.priorityBuckets(),
         policy.scanWindows(),

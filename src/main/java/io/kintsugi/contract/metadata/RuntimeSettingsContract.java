@@ -1,16 +1,16 @@
 package io.kintsugi.contract.metadata;
 
-import java.util.Objects;
-import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.model.scan.ScanMode;
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.model.task.RunState;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// Bus API for the scan and heal policies, and for starting and stopping both subsystems.

@@ -1,6 +1,5 @@
 package io.kintsugi.maintenance.scan;
 
-import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListPartitions;
 import io.kintsugi.contract.catalog.CatalogScanContract.PartitionList;
@@ -8,6 +7,7 @@ import io.kintsugi.contract.metadata.RuntimeSettingsContract.Policies;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ScanPolicy;
 import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.model.scan.ScanMode;
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;

@@ -3,7 +3,6 @@ package io.kintsugi.metadata.settings;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.contract.metadata.RuntimeSettingsContract;
-import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ChangeHealPolicy;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ChangeScanPolicy;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.HealPolicy;
@@ -14,6 +13,7 @@ import io.kintsugi.contract.metadata.RuntimeSettingsContract.SystemState;
 import io.kintsugi.contract.model.bucket.BucketNames;
 import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.model.scan.ScanMode;
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.model.scan.ScanWindows;
 import io.kintsugi.contract.model.task.RunState;
 import io.kintsugi.core.FailureCode;
@@ -61,7 +61,7 @@ final class RuntimeSettingsValidator {
             List.of(),
             List.of(),
             Map.of(),
- ScanSchedule.AUTO),
+            ScanSchedule.AUTO),
         new HealPolicy(
             1,
             8,
@@ -77,7 +77,7 @@ final class RuntimeSettingsValidator {
             null,
             null,
             null,
- false),
+            false),
         new SystemState(1, systemId, RunState.RUNNING, now, 10_000, 1_000));
   }
 
@@ -96,7 +96,7 @@ final class RuntimeSettingsValidator {
         requireNonNullElse(change.priorityBuckets(), old.priorityBuckets()),
         requireNonNullElse(change.scanWindows(), old.scanWindows()),
         maxAges,
- requireNonNullElse(change.schedule(), old.schedule()));
+        requireNonNullElse(change.schedule(), old.schedule()));
   }
 
   static HealPolicy applyChange(HealPolicy old, ChangeHealPolicy change) {
@@ -145,7 +145,7 @@ final class RuntimeSettingsValidator {
             null,
             null,
             null,
- null));
+            null));
   }
 
   /// Returns `old` unchanged if the request has no heal settings.
@@ -165,7 +165,7 @@ final class RuntimeSettingsValidator {
         old.rebuildAfterMillis(),
         old.throttleMbps(),
         old.restripePaused(),
- old.favorRepairs());
+        old.favorRepairs());
   }
 
   static SystemState applyStart(SystemState old, StartSystem start, Instant now) {

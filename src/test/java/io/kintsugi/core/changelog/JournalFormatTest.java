@@ -94,10 +94,12 @@ class JournalFormatTest {
   @Test
   void policiesKeepTheirGoldenJson() throws IOException {
     assertThat(
-            StoredPolicyCodec.encode(StoredPolicyCodec.decodeScanPolicy(golden("records/scan-policy"))))
+            StoredPolicyCodec.encode(
+                StoredPolicyCodec.decodeScanPolicy(golden("records/scan-policy"))))
         .isEqualTo(golden("records/scan-policy-5"));
     assertThat(
-            StoredPolicyCodec.encode(StoredPolicyCodec.decodeHealPolicy(golden("records/heal-policy"))))
+            StoredPolicyCodec.encode(
+                StoredPolicyCodec.decodeHealPolicy(golden("records/heal-policy"))))
         .isEqualTo(golden("records/heal-policy-5"));
     assertRoundTrip(
         "records/scan-policy-5",

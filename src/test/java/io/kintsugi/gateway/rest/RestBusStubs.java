@@ -1,6 +1,5 @@
 package io.kintsugi.gateway.rest;
 
-import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.ProvenanceContract;
 import io.kintsugi.contract.access.ProvenanceContract.Provenance;
@@ -75,6 +74,7 @@ import io.kintsugi.contract.model.heal.OutageState;
 import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.model.scan.IssueType;
 import io.kintsugi.contract.model.scan.ScanMode;
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.model.scan.ScanState;
 import io.kintsugi.contract.model.scan.ScanStrategy;
 import io.kintsugi.contract.model.scan.Severity;
@@ -382,7 +382,8 @@ public final class RestBusStubs {
             true,
             List.of("critical-data"),
             List.of(),
-            Map.of(), ScanSchedule.AUTO),
+            Map.of(),
+            ScanSchedule.AUTO),
         new HealPolicy(
             5,
             8,
@@ -397,7 +398,8 @@ public final class RestBusStubs {
             50_000,
             null,
             null,
-            null, false),
+            null,
+            false),
         new SystemState(2, "ahm-001", status, AT, 10_000, 1_000));
   }
 

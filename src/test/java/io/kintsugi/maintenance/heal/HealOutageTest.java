@@ -178,7 +178,8 @@ class HealOutageTest {
             100,
             time.toMillis(),
             null,
-            null, false);
+            null,
+            false);
     services.policy.publish(services.env());
   }
 

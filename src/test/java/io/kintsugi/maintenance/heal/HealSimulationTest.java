@@ -9,8 +9,6 @@ import io.kintsugi.contract.model.heal.HealMode;
 import io.kintsugi.contract.model.heal.HealOutcome;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.ShardStatus;
-import io.kintsugi.contract.object.ObjectContract;
-import io.kintsugi.contract.object.ObjectContract.LoadReported;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
@@ -124,7 +122,8 @@ class HealSimulationTest {
             100,
             null,
             throttleMbps,
-            null, false);
+            null,
+            false);
     simulation.run(services.policy::publish);
   }
 

@@ -3,7 +3,6 @@ package io.kintsugi.maintenance.scan;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogPackContract.RecordPacksVerified;
@@ -16,6 +15,7 @@ import io.kintsugi.contract.maintenance.ScanContract.StartScan;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ScanPolicy;
 import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.model.scan.ScanMode;
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.model.scan.ScanState;
 import io.kintsugi.contract.model.scan.ScanStrategy;
 import io.kintsugi.contract.model.shard.ErasureLayout;
@@ -384,7 +384,8 @@ class ScanPacksTest {
             true,
             List.of(),
             List.of(),
-            Map.of(), ScanSchedule.AUTO);
+            Map.of(),
+            ScanSchedule.AUTO);
     var deployment = deploy();
     var request =
         new StartScan(ScanStrategy.FULL, ScanMode.DEEP, List.of(), false, null, Priority.NORMAL);
@@ -424,7 +425,8 @@ class ScanPacksTest {
             true,
             List.of("vip"),
             List.of(),
-            Map.of(), ScanSchedule.AUTO);
+            Map.of(),
+            ScanSchedule.AUTO);
     store("photos", FIRST, 2);
     store("vip", SECOND, 2);
     deploy();

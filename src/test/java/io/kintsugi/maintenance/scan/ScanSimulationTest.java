@@ -2,7 +2,6 @@ package io.kintsugi.maintenance.scan;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.GetUnitHistory;
@@ -15,6 +14,7 @@ import io.kintsugi.contract.maintenance.ScanContract.StartScan;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ScanPolicy;
 import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.model.scan.ScanMode;
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.model.scan.ScanState;
 import io.kintsugi.contract.model.scan.ScanStrategy;
 import io.kintsugi.contract.model.shard.ErasureLayout;
@@ -149,7 +149,8 @@ class ScanSimulationTest {
             true,
             priorityBuckets,
             windows,
-            Map.of(), ScanSchedule.AUTO);
+            Map.of(),
+            ScanSchedule.AUTO);
     simulation.run(services.policy::publish);
   }
 
@@ -257,7 +258,8 @@ class ScanSimulationTest {
             false,
             List.of(),
             List.of(),
-            Map.of(), schedule);
+            Map.of(),
+            schedule);
     simulation.run(env ->
         env.bus()
             .handle(

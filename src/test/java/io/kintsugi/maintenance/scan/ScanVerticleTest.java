@@ -5,7 +5,6 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogScanContract.SaveScan;
@@ -24,6 +23,7 @@ import io.kintsugi.contract.metadata.RuntimeSettingsContract.ScanPolicy;
 import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.model.scan.IssueType;
 import io.kintsugi.contract.model.scan.ScanMode;
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.model.scan.ScanState;
 import io.kintsugi.contract.model.scan.ScanStrategy;
 import io.kintsugi.contract.model.shard.ErasureLayout;
@@ -159,7 +159,8 @@ class ScanVerticleTest {
         true,
         priorityBuckets,
         List.of(),
-        Map.of(), ScanSchedule.AUTO);
+        Map.of(),
+        ScanSchedule.AUTO);
   }
 
   private List<Damage> damages() {
@@ -537,7 +538,8 @@ class ScanVerticleTest {
             true,
             List.of(),
             List.of(),
-            Map.of(), ScanSchedule.AUTO);
+            Map.of(),
+            ScanSchedule.AUTO);
     deploy();
     var end = next(ended);
     var status = call(ScanContract.GET_SCAN, new ScanId(end.scanId()));
@@ -562,7 +564,8 @@ class ScanVerticleTest {
             true,
             List.of(),
             List.of(),
-            Map.of(), ScanSchedule.AUTO);
+            Map.of(),
+            ScanSchedule.AUTO);
     deploy();
     next(checks);
     var id = services.catalog.scans.keySet().iterator().next();
@@ -652,7 +655,8 @@ class ScanVerticleTest {
             true,
             List.of(),
             List.of(),
-            Map.of(), ScanSchedule.AUTO);
+            Map.of(),
+            ScanSchedule.AUTO);
     services.policy.maxConcurrentOperations = maxOperations;
     for (int i = 0; i < 5; i++) {
       services.origins.hangingUnits.put(store("photos", 1 + 256 * i).partition(), true);
@@ -684,7 +688,8 @@ class ScanVerticleTest {
             skipSystem,
             List.of(),
             List.of(),
-            Map.of(), ScanSchedule.AUTO);
+            Map.of(),
+            ScanSchedule.AUTO);
     deploy();
     var status = call(ScanContract.GET_SCAN, new ScanId(next(ended).scanId()));
     assertThat(status.mode()).isEqualTo(mode);

@@ -3,10 +3,6 @@ package io.kintsugi.metadata.settings;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import io.kintsugi.contract.metadata.RuntimeSettingsContract.ChangeHealPolicy;
-import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
@@ -15,6 +11,7 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRow;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRows;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.ChangeHealPolicy;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ChangeScanPolicy;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.GetPolicies;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.Policies;
@@ -22,6 +19,7 @@ import io.kintsugi.contract.metadata.RuntimeSettingsContract.StartSystem;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.StopSystem;
 import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.model.scan.ScanMode;
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.model.task.RunState;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -44,6 +42,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /// Tests the policy verticle with a fake catalog on the bus (A1, A8, F13).
 @Timeout(60)
@@ -111,7 +111,8 @@ class RuntimeSettingsVerticleTest {
   }
 
   private static ChangeScanPolicy interval(@Nullable Long ifVersion, long millis) {
-    return new ChangeScanPolicy(ifVersion, null, millis, null, null, null, null, null, null, null, null);
+    return new ChangeScanPolicy(
+        ifVersion, null, millis, null, null, null, null, null, null, null, null);
   }
 
   @AfterEach

@@ -18,7 +18,6 @@ import static org.awaitility.Awaitility.await;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.HealPolicy;
 import io.kintsugi.contract.model.shard.ShardStatus;
-import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.MarkerState;
@@ -493,7 +492,8 @@ class OriginVerifyTest {
   @Test
   void scansAndHealsShareTheThrottle() throws Exception {
     var policy = new FakeRuntimeSettings();
-    policy.heal = new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100, null, 2L, null, false);
+    policy.heal =
+        new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100, null, 2L, null, false);
     fixture.publish(RuntimeSettingsContract.POLICIES_CHANGED, policy.policies());
 
     long startNanos = System.nanoTime();

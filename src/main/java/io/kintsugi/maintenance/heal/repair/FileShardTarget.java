@@ -36,7 +36,7 @@ final class FileShardTarget extends ShardTarget {
     this.name = name;
     // The header waits for the first data so that the origin writes both together.
     held.add(ZeroCopyBuffers.wrap(header.encodePadded()));
-    if (context.member() == null) {
+    if (!context.pacing().ordersDiskAccess()) {
       open(null);
     }
   }
@@ -65,13 +65,13 @@ final class FileShardTarget extends ShardTarget {
   @Override
   Future<Void> send(List<byte[]> blocks) {
     blocks.forEach(block -> held.add(BlockBufferPool.lease(block, 0, block.length)));
-    var member = context.member();
-    if (member == null || sink != null) {
+    var pacing = context.pacing();
+    if (sink != null) {
       return sendHeld();
     }
-    return held.stream().mapToLong(Buffer::length).sum() < member.bufferBytes() / context.targets()
+    return held.stream().mapToLong(Buffer::length).sum() < pacing.bufferBytes() / context.targets()
         ? Future.succeededFuture()
-        : member
+        : pacing
             .awaitTarget(location().originId())
             .andThen(_ -> open(null))
             .compose(_ -> sendHeld());
@@ -106,20 +106,21 @@ final class FileShardTarget extends ShardTarget {
     return body.done();
   }
 
-  private void endInTurn(RepairRun.Member member) {
-    var turn = member.awaitTarget(location().originId());
+  private void endInTurn() {
+    var pacing = context.pacing();
+    var turn = pacing.awaitTarget(location().originId());
     if (header.fileBytes() < MIN_DIRECT_WRITE_BYTES) {
       // XFS reserves space behind a file that grows, which would leave gaps between the files.
       var whole = BufferLease.join(held);
       held.clear();
       held.add(whole);
-      open(member.flushGroup());
+      open(pacing.flushGroup());
       sendHeld();
       turn.onSuccess(_ -> end());
     } else {
       turn.onSuccess(_ -> {
-        open(member.flushGroup());
-        member.write(location().originId(), this::end);
+        open(pacing.flushGroup());
+        pacing.write(location().originId(), this::end);
       });
     }
   }
@@ -127,11 +128,10 @@ final class FileShardTarget extends ShardTarget {
   @Override
   Future<Void> seal(byte[] footer) {
     held.add(ZeroCopyBuffers.wrap(footer));
-    var member = context.member();
-    if (member == null || sink != null) {
+    if (sink != null) {
       end();
     } else {
-      endInTurn(member);
+      endInTurn();
     }
     return response
         .future()

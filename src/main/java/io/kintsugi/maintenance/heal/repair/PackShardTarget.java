@@ -33,10 +33,7 @@ final class PackShardTarget extends ShardTarget {
 
   @Override
   Future<Void> seal(byte[] footer) {
-    var member = context.member();
-    return member == null
-        ? write(footer)
-        : member.awaitTarget(location().originId()).compose(_ -> write(footer));
+    return context.pacing().awaitTarget(location().originId()).compose(_ -> write(footer));
   }
 
   private Future<Void> write(byte[] footer) {

@@ -19,19 +19,32 @@ import org.jspecify.annotations.Nullable;
 public record PlacementConstraints(
     @Nullable PlacementStrategy strategy, long spread, @Nullable Long sizeBytes) {
 
+  /// Returns whether the placement depends on the object's key, which only the footer holds.
+  static boolean needsFooter(HealTask task) {
+    return task.strategy() == PlacementStrategy.CONSISTENT_HASH;
+  }
+
+  /// Returns the constraints of a task that [needs no footer][#needsFooter].
+  static PlacementConstraints forTask(HealTask task) {
+    return withSpread(task, writeCounter(task));
+  }
+
   /// @param footer the segment's committed footer
   static PlacementConstraints forTask(HealTask task, byte[] footer, KeyRing keys) {
+    return needsFooter(task)
+        ? withSpread(task, hashObjectKey(footer, keys, writeCounter(task)))
+        : forTask(task);
+  }
+
+  private static long writeCounter(HealTask task) {
+    return WriteId.parse(task.segment().writeId()).placementSeed();
+  }
+
+  private static PlacementConstraints withSpread(HealTask task, long spread) {
     var segment = task.segment();
-    var strategy = task.strategy();
-    long writeCounter = WriteId.parse(segment.writeId()).placementSeed();
     boolean small =
         segment.layout().k() == 1 && segment.sizeBytes() <= ErasureGeometry.SMALL_SEGMENT_BYTES;
-    return new PlacementConstraints(
-        strategy,
-        strategy == PlacementStrategy.CONSISTENT_HASH
-            ? hashObjectKey(footer, keys, writeCounter)
-            : writeCounter,
-        small ? 0L : null);
+    return new PlacementConstraints(task.strategy(), spread, small ? 0L : null);
   }
 
   /// Completing a multipart upload renumbers its segments, so the original number must come from

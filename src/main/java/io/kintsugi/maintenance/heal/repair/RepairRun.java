@@ -3,6 +3,7 @@ package io.kintsugi.maintenance.heal.repair;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.model.heal.HealOutcome;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.LingerTimer;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -12,12 +13,16 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.IntSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Times the steps of neighbouring [repairs][SegmentRepair], so that they share seeks, a flush and
@@ -53,8 +58,10 @@ public final class RepairRun {
   private final Turns turns;
   private final long bufferBytes;
   private final LingerTimer linger;
-  private final Set<Member> rebuilding = new HashSet<>();
   private Group openGroup;
+
+  /// How many members have not reached [Phase#BUFFERED].
+  private int rebuilding;
 
   /// Creates a run that may hold `bufferBytes` of rebuilt blocks.
   public RepairRun(RuntimeEnvironment env, Turns turns, long bufferBytes) {
@@ -67,20 +74,21 @@ public final class RepairRun {
 
   /// Starts the repairs, which must be in disk order, and returns their outcomes.
   public List<Future<RepairOutcome>> start(List<SegmentRepair> repairs) {
+    var origins = SegmentShardSet.listOrigins(env);
     var members = new ArrayList<Member>();
     for (var repair : repairs) {
       members.add(
           new Member(
               repair,
+              origins,
               members.isEmpty() ? Future.succeededFuture() : members.getLast().queued.future()));
     }
-    rebuilding.addAll(members);
+    rebuilding = members.size();
     var expiry =
         env.after(DiskTurns.MAX_TURN, () -> members.forEach(member -> member.queued.tryComplete()));
-    var origins = SegmentShardSet.listOrigins(env);
     var outcomes =
         members.stream()
-            .map(member -> member.repair.runAs(member, origins).andThen(_ -> member.leave()))
+            .map(member -> member.repair.run(member).andThen(_ -> member.leave()))
             .toList();
     Future.join(outcomes).onComplete(_ -> expiry.cancel());
     return outcomes;
@@ -117,43 +125,124 @@ public final class RepairRun {
     final HealCommitBatcher commits = new HealCommitBatcher(env, () -> 0, () -> {});
   }
 
+  /// The progress of a member. It may skip phases, but never returns to one.
+  private enum Phase {
+    /// Checks its shards and plans.
+    PLANNING,
+    /// Waits for its turn on the source disks.
+    QUEUED,
+    /// Reads its sources and rebuilds blocks.
+    READING,
+    /// Cannot go on before its group has the target disks.
+    BUFFERED,
+    /// Has released the source disks. Its targets are written, synced and read back.
+    WRITING,
+    /// Has joined the commit, or goes on alone. No other member waits for it.
+    LEFT
+  }
+
   /// The part of one repair in the run.
-  final class Member {
+  final class Member implements RepairPacing {
     private final SegmentRepair repair;
+    private final HealClaim claim;
+    private final SegmentShardSet shards;
+    private final Future<Map<String, OriginState>> origins;
     private final Future<Void> predecessorQueued;
     private final Promise<Void> queued = Promise.promise();
     private final Promise<Void> sourcesRead = Promise.promise();
     private final Promise<Void> verified = Promise.promise();
+    private Phase phase = Phase.PLANNING;
     private @Nullable Group group;
 
-    private Member(SegmentRepair repair, Future<Void> predecessorQueued) {
+    private Member(
+        SegmentRepair repair,
+        Future<Map<String, OriginState>> origins,
+        Future<Void> predecessorQueued) {
       this.repair = repair;
+      this.origins = origins;
       this.predecessorQueued = predecessorQueued;
+      claim = repair.claim();
+      shards = repair.shards();
     }
 
-    long bufferBytes() {
-      return bufferBytes;
+    private void advanceTo(Phase next) {
+      if (next.compareTo(phase) <= 0) {
+        return;
+      }
+      boolean endsRebuilding =
+          phase.compareTo(Phase.BUFFERED) < 0 && next.compareTo(Phase.BUFFERED) >= 0;
+      phase = next;
+      if (endsRebuilding && --rebuilding == 0) {
+        linger.flushNow();
+      }
     }
 
     private long shardBytes() {
-      return repair.claim().task().segment().shardBytes();
+      return claim.task().segment().shardBytes();
     }
 
     /// Runs a step that needs no order, within the limit on concurrent heals.
-    <T> Future<T> limit(Supplier<Future<T>> step) {
+    private <T> Future<T> limit(Supplier<Future<T>> step) {
       return turns.lookups().run(Set.of(), 0, step);
     }
 
-    /// Completes when the sources may be read. The turn lasts until [#onSourcesRead].
-    Future<Void> awaitSources(Set<String> origins) {
+    @Override
+    public Future<RepairOutcome> start(Supplier<Future<RepairOutcome>> plan) {
+      return limit(() -> shards.useOrigins(origins).compose(_ -> checkShards()))
+          .compose(suitable -> {
+            if (!suitable) {
+              return repair.dropOut();
+            }
+            // The object service reads and writes for a restripe, which therefore takes one turn.
+            return claim.isRestripe()
+                ? awaitSources(shards.healthyLocalIndexes()).compose(_ -> plan.get())
+                : plan.get();
+          });
+    }
+
+    /// Returns whether the segment suits a run.
+    private Future<Boolean> checkShards() {
+      return !repair.isAborted() && shards.prepareForRun(claim.task())
+          ? shards.verifyInitially(claim.task()).map(_ -> !claim.isRestripe() || shards.isHealthy())
+          : Future.succeededFuture(false);
+    }
+
+    @Override
+    public Future<RepairOutcome> deviate(Supplier<Future<RepairOutcome>> step) {
+      return repair.dropOut();
+    }
+
+    @Override
+    public boolean ordersDiskAccess() {
+      return true;
+    }
+
+    @Override
+    public Future<RepairOutcome> readSources(
+        List<Integer> sources,
+        Collection<OriginState> destinations,
+        Supplier<Future<RepairOutcome>> transfer) {
+      boolean suitable =
+          !destinations.isEmpty()
+              && destinations.size() * shardBytes() <= 2 * claim.expectedBytes()
+              && Stream.concat(shards.originsOf(sources), destinations.stream())
+                  .allMatch(SegmentShardSet::isNearbyDisk);
+      return suitable ? awaitSources(sources).compose(_ -> transfer.get()) : repair.dropOut();
+    }
+
+    private Future<Void> awaitSources(List<Integer> sources) {
+      assert phase == Phase.PLANNING : "a member has one turn on its sources";
+      advanceTo(Phase.QUEUED);
+      var originIds = shards.originsOf(sources).map(OriginState::id).collect(Collectors.toSet());
       Promise<Void> started = Promise.promise();
       predecessorQueued.onComplete(_ -> {
         turns
             .reads()
             .run(
-                origins,
+                originIds,
                 shardBytes(),
                 () -> {
+                  advanceTo(Phase.READING);
                   started.complete();
                   return sourcesRead.future();
                 });
@@ -162,9 +251,27 @@ public final class RepairRun {
       return started.future();
     }
 
+    @Override
+    public long bufferBytes() {
+      return bufferBytes;
+    }
+
+    @Override
+    public void onBuffered() {
+      advanceTo(Phase.BUFFERED);
+    }
+
+    @Override
+    public void onSourcesRead() {
+      advanceTo(Phase.WRITING);
+      sourcesRead.tryComplete();
+    }
+
     /// Joins a group, and completes when that has the origin to itself.
-    Future<Void> awaitTarget(String origin) {
+    @Override
+    public Future<Void> awaitTarget(String origin) {
       if (group == null) {
+        assert phase == Phase.READING : "a member joins a group while the run still waits for it";
         group = openGroup;
         group.verifications.add(verified.future());
         linger.flushWithin(MAX_LINGER);
@@ -173,41 +280,45 @@ public final class RepairRun {
       return group.turn.future();
     }
 
-    String flushGroup() {
+    @Override
+    public String flushGroup() {
       return Objects.requireNonNull(group).id;
     }
 
-    /// Tells the run that it need not wait for more of this member's blocks.
-    void onBuffered() {
-      if (rebuilding.remove(this) && rebuilding.isEmpty()) {
-        linger.flushNow();
-      }
-    }
-
-    void onSourcesRead() {
-      onBuffered();
-      sourcesRead.tryComplete();
-    }
-
-    Future<Void> write(String origin, Supplier<Future<Void>> write) {
+    @Override
+    public Future<Void> write(String origin, Supplier<Future<Void>> write) {
       return turns.writes().run(Set.of(origin), shardBytes(), write);
     }
 
-    <T> Future<T> readBack(String origin, Supplier<Future<T>> read) {
+    @Override
+    public <T> Future<T> readBack(String origin, Supplier<Future<T>> read) {
       return turns.readBacks().run(Set.of(origin), shardBytes(), read);
     }
 
-    /// Like [HealCommitBatcher#commit], in the transaction of the group.
-    Future<Boolean> commit(List<ShardMove> moves, HealResult result) {
-      var recorded = Objects.requireNonNull(group).commits.add(repair.claim(), moves, result);
+    @Override
+    public boolean sharesCommit(List<ShardMove> moves) {
+      return shards.isSettledAfter(moves);
+    }
+
+    @Override
+    public Future<Boolean> commitShared(List<ShardMove> moves, HealResult result) {
+      assert phase == Phase.WRITING : "the group commits only when all its members have left";
+      var recorded = Objects.requireNonNull(group).commits.add(claim, moves, result);
       leave();
       return recorded;
     }
 
+    @Override
+    public <T> Future<T> commitAlone(Supplier<Future<T>> commit) {
+      leave();
+      return limit(commit);
+    }
+
     /// Lets the other members go on without this one.
-    void leave() {
+    private void leave() {
       queued.tryComplete();
       onSourcesRead();
+      advanceTo(Phase.LEFT);
       verified.tryComplete();
     }
   }

@@ -13,7 +13,6 @@ import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.contract.model.shard.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
-import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -34,7 +33,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.stream.Collectors;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -52,8 +51,8 @@ import org.slf4j.LoggerFactory;
 /// A step that changes the observed state of a shard or origin returns to planning. No file is ever
 /// overwritten, so a crash leaves only orphans.
 ///
-/// In a [RepairRun], each step waits for its turn, and the footer is read with the blocks. Instead
-/// of planning a second pass, the repair then drops out. Confined to the heal event loop.
+/// A [RepairPacing] decides when each step runs, and whether the repair may deviate from a single
+/// regular pass. Confined to the heal event loop.
 public final class SegmentRepair {
   private static final Logger LOG = LoggerFactory.getLogger(SegmentRepair.class);
 
@@ -91,7 +90,7 @@ public final class SegmentRepair {
   private boolean hashSources;
   private @Nullable RepairOutcome abortOutcome;
   private @Nullable ShardReconstructor activeReconstructor;
-  private RepairRun.@Nullable Member member;
+  private RepairPacing pacing;
 
   public SegmentRepair(
       RuntimeEnvironment env,
@@ -111,6 +110,7 @@ public final class SegmentRepair {
     this.claim = claim;
     segment = claim.task().segment();
     shards = new SegmentShardSet(env, throttle, outages, rebalancer, segment);
+    pacing = new ImmediatePacing(claim, shards, committer.batcher());
     trimmer = new ExcessReplicaRemover(outages, rebalancer, claim, shards, committer);
     mover = new ShardMover(outages, rebalancer, claim, shards, trimmer);
     restripe =
@@ -126,50 +126,14 @@ public final class SegmentRepair {
 
   /// Runs the repair. Never fails; errors become outcomes.
   public Future<RepairOutcome> run() {
-    if (abortOutcome != null) {
-      return Future.succeededFuture(abortOutcome);
-    }
+    return abortOutcome == null ? run(pacing) : Future.succeededFuture(abortOutcome);
+  }
+
+  /// Like [#run()], but may also end as [RepairRun#DROPPED_OUT].
+  Future<RepairOutcome> run(RepairPacing chosenPacing) {
+    pacing = chosenPacing;
     queuedNanos = age().toNanos();
-    return shards
-        .refreshOrigins()
-        .compose(_ -> shards.verifyInitially(claim.task()))
-        .compose(_ -> planAndExecute())
-        .recover(this::onFailure);
-  }
-
-  /// Like [#run], but may also end as [RepairRun#DROPPED_OUT].
-  Future<RepairOutcome> runAs(
-      RepairRun.Member runMember, Future<Map<String, OriginState>> origins) {
-    member = runMember;
-    queuedNanos = age().toNanos();
-    return runMember
-        .limit(() -> shards.useOrigins(origins).compose(_ -> verifyForRun()))
-        .compose(suitable -> {
-          if (!suitable) {
-            return dropOut();
-          }
-          // The object service reads and writes for a restripe, which therefore takes one turn.
-          return claim.isRestripe()
-              ? runMember
-                  .awaitSources(originIds(shards.healthyLocalIndexes()))
-                  .compose(_ -> planAndExecute())
-              : planAndExecute();
-        })
-        .recover(this::onFailure);
-  }
-
-  private Future<Boolean> verifyForRun() {
-    return !isAborted() && shards.prepareForRun(claim.task())
-        ? shards.verifyInitially(claim.task()).map(_ -> !claim.isRestripe() || shards.isHealthy())
-        : Future.succeededFuture(false);
-  }
-
-  private Future<RepairOutcome> dropOut() {
-    return Future.succeededFuture(abortOutcome == null ? RepairRun.DROPPED_OUT : abortOutcome);
-  }
-
-  private Set<String> originIds(List<Integer> indexes) {
-    return shards.originsOf(indexes).map(OriginState::id).collect(Collectors.toSet());
+    return pacing.start(this::planAndExecute).recover(this::onFailure);
   }
 
   private Future<RepairOutcome> planAndExecute() {
@@ -203,9 +167,14 @@ public final class SegmentRepair {
       List<Integer> sources,
       List<Integer> targets,
       @Nullable Map<Integer, OriginState> destinations) {
-    if (member != null && (passes > 0 || claim.isRestripe())) {
-      return dropOut();
-    }
+    return deviateIf(
+        passes > 0 || claim.isRestripe(), () -> startPass(sources, targets, destinations));
+  }
+
+  private Future<RepairOutcome> startPass(
+      List<Integer> sources,
+      List<Integer> targets,
+      @Nullable Map<Integer, OriginState> destinations) {
     if (++passes > segment.layout().shards() + EXTRA_PASSES) {
       return retryLater("the repair did not finish in " + passes + " passes");
     }
@@ -213,21 +182,26 @@ public final class SegmentRepair {
     if (overBudget != null) {
       return retryLater(overBudget);
     }
-    // Only this strategy needs the footer to place a shard.
-    if (member != null && claim.task().strategy() != PlacementStrategy.CONSISTENT_HASH) {
-      return destinations == null
-          ? placeAndReconstruct(sources, targets, /* footer= */ new byte[0])
-          : reconstruct(sources, destinations, /* footer= */ new byte[0]);
+    var locator = new FooterLocator(env, keys, segment, shards);
+    if (pacing.ordersDiskAccess() && !PlacementConstraints.needsFooter(claim.task())) {
+      var constraints = PlacementConstraints.forTask(claim.task());
+      return place(sources, targets, destinations, constraints, locator::readAfterBlocks);
     }
-    var footerLocator = new FooterLocator(env, keys, segment, shards);
-    return footerLocator
+    return locator
         .find(sources)
         .compose(found ->
             switch (found) {
-              case FooterLocator.Found(var footer) ->
-                  destinations == null
-                      ? placeAndReconstruct(sources, targets, footer.getBytes())
-                      : reconstruct(sources, destinations, footer.getBytes());
+              case FooterLocator.Found(var buffer) -> {
+                var footer = buffer.getBytes();
+                yield place(
+                    sources,
+                    targets,
+                    destinations,
+                    PlacementConstraints.forTask(claim.task(), footer, keys),
+                    pacing.ordersDiskAccess()
+                        ? locator::readAfterBlocks
+                        : _ -> Future.succeededFuture(footer));
+              }
               case FooterLocator.Suspect(var indexes) when indexes.isEmpty() ->
                   retryLater("no intact footer is readable");
               case FooterLocator.Suspect(var indexes) -> recheckSources(indexes);
@@ -235,34 +209,29 @@ public final class SegmentRepair {
             });
   }
 
-  private Future<RepairOutcome> placeAndReconstruct(
-      List<Integer> sources, List<Integer> targets, byte[] footer) {
+  private Future<RepairOutcome> place(
+      List<Integer> sources,
+      List<Integer> targets,
+      @Nullable Map<Integer, OriginState> destinations,
+      PlacementConstraints constraints,
+      ShardReconstructor.FooterSource footer) {
+    if (destinations != null) {
+      return reconstruct(sources, destinations, footer);
+    }
     return shards
-        .chooseDestinations(
-            targets, failedOrigins, PlacementConstraints.forTask(claim.task(), footer, keys))
-        .compose(destinations ->
-            destinations.isEmpty() && member == null
-                ? trimmer
-                    .freeFailureDomain()
-                    .compose(freed -> freed ? planAndExecute() : onNoDestination(targets))
-                : reconstruct(sources, destinations, footer));
+        .chooseDestinations(targets, failedOrigins, constraints)
+        .compose(chosen ->
+            chosen.isEmpty()
+                ? pacing.deviate(() -> makeRoom(targets))
+                : reconstruct(sources, chosen, footer));
   }
 
   private Future<RepairOutcome> reconstruct(
-      List<Integer> sources, Map<Integer, OriginState> destinations, byte[] footer) {
-    if (member == null) {
-      return transfer(sources, destinations, _ -> Future.succeededFuture(footer));
-    }
-    if (destinations.isEmpty()
-        || destinations.size() * segment.shardBytes() > 2 * claim.expectedBytes()
-        || !Stream.concat(shards.originsOf(sources), destinations.values().stream())
-            .allMatch(SegmentShardSet::isNearbyDisk)) {
-      return dropOut();
-    }
-    var footerLocator = new FooterLocator(env, keys, segment, shards);
-    return member
-        .awaitSources(originIds(sources))
-        .compose(_ -> transfer(sources, destinations, footerLocator::readAfterBlocks));
+      List<Integer> sources,
+      Map<Integer, OriginState> destinations,
+      ShardReconstructor.FooterSource footer) {
+    return pacing.readSources(
+        sources, destinations.values(), () -> transfer(sources, destinations, footer));
   }
 
   private Future<RepairOutcome> transfer(
@@ -275,12 +244,13 @@ public final class SegmentRepair {
     destinations.values().forEach(origin -> destinationOrigins.add(origin.id()));
     var header = ShardHeaders.of(segment, 0);
     var key = keys.forWrite(header.writeId());
-    boolean exclusive = isInRun() && segment.shardBytes() >= DiskTurns.EXCLUSIVE_BYTES;
+    boolean ordered = pacing.ordersDiskAccess();
+    boolean exclusive = ordered && segment.shardBytes() >= DiskTurns.EXCLUSIVE_BYTES;
     var memory = memoryBudget.reserve(sources.size() + destinations.size(), exclusive);
     int windowBytes = memory.windowBytes();
-    var readers = SourceShardReader.openAll(env, shards, header, sources, windowBytes, isInRun());
+    var readers = SourceShardReader.openAll(env, shards, header, sources, windowBytes, ordered);
     var writeIds = claim.session().reserve();
-    var targets = ShardTarget.openAll(env, shards, header, destinations, claim.session(), member);
+    var targets = ShardTarget.openAll(env, shards, header, destinations, claim.session(), pacing);
     passStartNanos = env.nanos();
     var reconstructor =
         new ShardReconstructor(
@@ -295,7 +265,7 @@ public final class SegmentRepair {
             // Long waits for a low bandwidth limit would let the streams time out.
             isPacedRemotely(sources, destinations) ? 1 : memory.stripesPerStep(),
             throttle,
-            member);
+            pacing);
     activeReconstructor = reconstructor;
     emergencyTimer = startEmergencyTimer(reconstructor);
     return reconstructor
@@ -305,7 +275,9 @@ public final class SegmentRepair {
           emergencyTimer.cancel();
           activeReconstructor = null;
           rebuildNanos += env.nanos() - passStartNanos;
-          return verifyRebuilt(sources, targets, outcome);
+          return deviateIf(
+              outcome.written().size() < targets.size(),
+              () -> verifyRebuilt(sources, targets, outcome));
         })
         .onComplete(result -> {
           writeIds.release();
@@ -327,9 +299,6 @@ public final class SegmentRepair {
       List<Integer> sources, List<ShardTarget> targets, ShardReconstructor.Outcome outcome) {
     if (abortOutcome != null) {
       return Future.succeededFuture(abortOutcome);
-    }
-    if (member != null && outcome.written().size() < targets.size()) {
-      return dropOut();
     }
     shards.onSourcesRead();
     targets.stream()
@@ -380,22 +349,21 @@ public final class SegmentRepair {
   }
 
   private Future<ShardObservation> readBack(ShardLocation location) {
-    return member == null
-        ? shards.verify(location, VerifyDepth.DEEP)
-        : member.readBack(
-            location.originId(),
-            () ->
-                isAborted()
-                    ? Future.failedFuture(KintsugiException.cancelled("The heal was aborted"))
-                    : shards.verify(location, VerifyDepth.DEEP));
+    return pacing.readBack(
+        location.originId(),
+        () ->
+            isAborted()
+                ? Future.failedFuture(KintsugiException.cancelled("The heal was aborted"))
+                : shards.verify(location, VerifyDepth.DEEP));
   }
 
   private Future<RepairOutcome> commit(List<ShardTarget> verified, boolean wasReadBack) {
+    return deviateIf(!failedOrigins.isEmpty(), () -> submit(verified, wasReadBack));
+  }
+
+  private Future<RepairOutcome> submit(List<ShardTarget> verified, boolean wasReadBack) {
     if (abortOutcome != null) {
       return Future.succeededFuture(abortOutcome);
-    }
-    if (member != null && !failedOrigins.isEmpty()) {
-      return dropOut();
     }
     if (verified.isEmpty()) {
       return planAndExecute();
@@ -412,17 +380,15 @@ public final class SegmentRepair {
             shards,
             moves,
             timings(),
-            member,
+            pacing,
             () -> commitIndividually(verified, moves, wasReadBack))
         : commitIndividually(verified, moves, wasReadBack);
   }
 
   private Future<RepairOutcome> commitIndividually(
       List<ShardTarget> verified, List<ShardMove> moves, boolean wasReadBack) {
-    if (member != null) {
-      member.leave();
-    }
-    return (member == null ? committer.commit(moves) : member.limit(() -> committer.commit(moves)))
+    return pacing
+        .commitAlone(() -> committer.commit(moves))
         .compose(moved -> {
           CrashPoint.HEAL_MOVED.hit();
           for (var target : verified) {
@@ -481,6 +447,16 @@ public final class SegmentRepair {
 
   // Deviations from the normal path
 
+  private Future<RepairOutcome> deviateIf(boolean irregular, Supplier<Future<RepairOutcome>> step) {
+    return irregular ? pacing.deviate(step) : step.get();
+  }
+
+  private Future<RepairOutcome> makeRoom(List<Integer> targets) {
+    return trimmer
+        .freeFailureDomain()
+        .compose(freed -> freed ? planAndExecute() : onNoDestination(targets));
+  }
+
   /// Succeeds despite unreachable shards if none of them was reported and no damage remains.
   private RepairStep onDeferred(String reason) {
     if (claim.isMove()) {
@@ -498,17 +474,15 @@ public final class SegmentRepair {
 
   /// Verifies shards that failed to read. Those that verify are excluded from this attempt.
   private Future<RepairOutcome> recheckSources(Set<Integer> indexes) {
-    if (member != null) {
-      return dropOut();
-    }
-    return shards
-        .verifyFully(indexes)
-        .compose(_ -> {
-          indexes.stream()
-              .filter(index -> shards.get(index).hasUsableBlocks())
-              .forEach(excludedShards::add);
-          return planAndExecute();
-        });
+    return pacing.deviate(() ->
+        shards
+            .verifyFully(indexes)
+            .compose(_ -> {
+              indexes.stream()
+                  .filter(index -> shards.get(index).hasUsableBlocks())
+                  .forEach(excludedShards::add);
+              return planAndExecute();
+            }));
   }
 
   private Future<RepairOutcome> onNoDestination(List<Integer> targets) {
@@ -632,6 +606,10 @@ public final class SegmentRepair {
             bytesWritten()));
   }
 
+  Future<RepairOutcome> dropOut() {
+    return Future.succeededFuture(abortOutcome == null ? RepairRun.DROPPED_OUT : abortOutcome);
+  }
+
   private Future<RepairOutcome> retryLater(String reason) {
     return requeue(HealOutcome.RETRY, reason, HealBackoff.delayAfter(claim.task().failures() + 1));
   }
@@ -659,6 +637,10 @@ public final class SegmentRepair {
 
   public HealClaim claim() {
     return claim;
+  }
+
+  SegmentShardSet shards() {
+    return shards;
   }
 
   /// Applies a changed policy to the remaining steps and to the timeout of the running pass.
@@ -698,7 +680,7 @@ public final class SegmentRepair {
   }
 
   public boolean isInRun() {
-    return member != null;
+    return pacing instanceof RepairRun.Member;
   }
 
   public boolean isAborted() {

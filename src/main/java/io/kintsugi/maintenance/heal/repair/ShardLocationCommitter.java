@@ -26,7 +26,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -55,24 +54,21 @@ public final class ShardLocationCommitter {
     segment = claim.task().segment();
   }
 
+  HealCommitBatcher batcher() {
+    return commitBatcher;
+  }
+
   /// Commits the moves and completes the task through [HealCommitBatcher] if they finish the
   /// repair.
   ///
-  /// @param member null outside a run
   /// @param fallback runs if batching does not apply or fails
   Future<RepairOutcome> commitBatched(
       SegmentShardSet shards,
       List<ShardMove> moves,
       HealResultFactory.Timings timings,
-      RepairRun.@Nullable Member member,
+      RepairPacing pacing,
       Supplier<Future<RepairOutcome>> fallback) {
-    boolean batched =
-        member != null
-            ? shards.isSettledAfter(moves)
-            : claim.isRoutineRepair()
-                && RepairPlan.isCompleteAfter(segment, shards.observations(), moves)
-                && commitBatcher.shouldBatch();
-    if (!batched) {
+    if (!pacing.sharesCommit(moves)) {
       return fallback.get();
     }
     var repaired = moves.stream().map(move -> shards.get(move.location().index())).toList();
@@ -82,9 +78,8 @@ public final class ShardLocationCommitter {
     var outcome =
         new RepairOutcome(
             HealOutcome.HEALED, result, null, 0, false, repaired.size() * segment.shardBytes());
-    return (member == null
-            ? commitBatcher.commit(claim, moves, result)
-            : member.commit(moves, result))
+    return pacing
+        .commitShared(moves, result)
         .compose(recorded -> {
           taskCompleted = recorded;
           return recorded ? Future.succeededFuture(outcome) : fallback.get();

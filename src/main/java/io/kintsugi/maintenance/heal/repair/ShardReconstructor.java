@@ -24,7 +24,6 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -43,7 +42,7 @@ final class ShardReconstructor {
   private final List<String> shardSha256;
   private final int maxStripesPerStep;
   private final HealThrottle throttle;
-  private final RepairRun.@Nullable Member member;
+  private final RepairPacing pacing;
   private final Promise<Outcome> promise = Promise.promise();
   private int nextStripe;
   private boolean ended;
@@ -85,7 +84,7 @@ final class ShardReconstructor {
       boolean hashSources,
       int maxStripesPerStep,
       HealThrottle throttle,
-      RepairRun.@Nullable Member member) {
+      RepairPacing pacing) {
     this.env = env;
     this.header = header;
     this.key = key;
@@ -95,7 +94,7 @@ final class ShardReconstructor {
     this.shardSha256 = shardSha256;
     this.maxStripesPerStep = maxStripesPerStep;
     this.throttle = throttle;
-    this.member = member;
+    this.pacing = pacing;
     if (hashSources) {
       sources
           .keySet()
@@ -221,8 +220,8 @@ final class ShardReconstructor {
       var rebuilt = blocks.getOrDefault(target.index(), List.of());
       writes.add(target.send(rebuilt));
     }
-    if (member != null && writes.stream().anyMatch(write -> !write.isComplete())) {
-      member.onBuffered();
+    if (writes.stream().anyMatch(write -> !write.isComplete())) {
+      pacing.onBuffered();
     }
     Future.all(writes).onComplete(_ -> readNextStripes());
   }
@@ -256,9 +255,7 @@ final class ShardReconstructor {
                 FailureCode.CORRUPT, "Rebuilt shard does not match the manifest hash"));
       }
     }
-    if (member != null) {
-      member.onSourcesRead();
-    }
+    pacing.onSourcesRead();
     Future.all(sealed)
         .onComplete(_ -> {
           var failed = new HashSet<>(failedTargets());

@@ -24,10 +24,7 @@ abstract sealed class ShardTarget permits FileShardTarget, PackShardTarget {
   private @Nullable KintsugiException failure;
 
   /// What the targets of a repair share.
-  ///
-  /// @param member null outside a run
-  record Context(
-      RuntimeEnvironment env, IoClass ioClass, RepairRun.@Nullable Member member, int targets) {}
+  record Context(RuntimeEnvironment env, IoClass ioClass, RepairPacing pacing, int targets) {}
 
   ShardTarget(Context context, ShardLocation location, ShardHeader header) {
     this.context = context;
@@ -43,8 +40,8 @@ abstract sealed class ShardTarget permits FileShardTarget, PackShardTarget {
       ShardHeader header,
       Map<Integer, OriginState> destinations,
       WriteSession session,
-      RepairRun.@Nullable Member member) {
-    var context = new Context(env, shards.ioClass(), member, destinations.size());
+      RepairPacing pacing) {
+    var context = new Context(env, shards.ioClass(), pacing, destinations.size());
     boolean small = header.k() == 1 && header.segmentBytes() <= ErasureGeometry.SMALL_SEGMENT_BYTES;
     var targets = new ArrayList<ShardTarget>();
     destinations.forEach((index, origin) -> {

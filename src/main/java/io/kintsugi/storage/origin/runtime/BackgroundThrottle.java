@@ -6,7 +6,6 @@ import io.kintsugi.contract.metadata.RuntimeSettingsContract;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.GetPolicies;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.HealPolicy;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.Policies;
-import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.core.ByteRateLimiter;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -17,8 +16,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Applies the operator's limits to the background I/O of one origin. Confined to its context.
 ///
-/// All scans and heals share the heal policy's rate, if it is set, and the origin's own limit, which
-/// its [TrafficMeter] holds. Reads for a scan also wait for the scan service, which holds the
+/// All scans and heals share the heal policy's rate, if it is set, and the origin's own limit,
+/// which its [TrafficMeter] holds. Reads for a scan also wait for the scan service, which holds the
 /// bandwidth limit of all origins together. These are plain caps: it is the device's scheduler that
 /// makes background work yield to clients.
 public final class BackgroundThrottle {

@@ -311,7 +311,9 @@ class GrpcVerticleTest {
     var policy = client.call("PutHealPolicy", "{\"throttle_mbps_auto\": true}", admin).result();
     assertThat(stubs.lastRequest(RuntimeSettingsContract.CHANGE_HEAL_POLICY).throttleMbps())
         .isEqualTo(RuntimeSettingsContract.AUTO);
-    assertThat(policy.getMap()).containsEntry("throttle_mbps_auto", true).doesNotContainKey("throttle_mbps");
+    assertThat(policy.getMap())
+        .containsEntry("throttle_mbps_auto", true)
+        .doesNotContainKey("throttle_mbps");
     var both = "{\"concurrent_scanners_auto\": true, \"concurrent_scanners\": 4}";
     assertThat(client.call("PutScanPolicy", both, admin).status())
         .isEqualTo(GrpcStatus.INVALID_ARGUMENT);

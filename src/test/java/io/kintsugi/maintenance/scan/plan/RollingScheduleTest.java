@@ -2,9 +2,9 @@ package io.kintsugi.maintenance.scan.plan;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ScanPolicy;
 import io.kintsugi.contract.model.scan.ScanMode;
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.core.format.StoragePaths;
 import io.kintsugi.maintenance.scan.plan.RollingSchedule.UnitAge;
 import java.time.Duration;
@@ -80,7 +80,8 @@ class RollingScheduleTest {
             false,
             List.of(),
             List.of("18:00-08:00"),
-            Map.of(), ScanSchedule.AUTO);
+            Map.of(),
+            ScanSchedule.AUTO);
     var active = Duration.ofHours(10);
     assertThat(RollingSchedule.isTimeUp(policy, ScanMode.DEEP, active, active)).isFalse();
     assertThat(RollingSchedule.isTimeUp(policy, ScanMode.DEEP, active, Duration.ofDays(1)))

@@ -2,10 +2,10 @@ package io.kintsugi.maintenance.scan.task;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ScanPolicy;
 import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.model.scan.ScanMode;
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.model.scan.ScanState;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.JsonCodec;
@@ -206,7 +206,18 @@ class ScanStateMachineTest {
   @Test
   void periodicScanIsDueIfTheLastOneEndedInTheFuture() {
     var policy =
-        new ScanPolicy(1, ScanMode.NORMAL, 60_000, 0.1, 0, 4, true, List.of(), List.of(), Map.of(), ScanSchedule.AUTO);
+        new ScanPolicy(
+            1,
+            ScanMode.NORMAL,
+            60_000,
+            0.1,
+            0,
+            4,
+            true,
+            List.of(),
+            List.of(),
+            Map.of(),
+            ScanSchedule.AUTO);
     var now = Instant.EPOCH;
     assertThat(AutoScanPolicy.periodicScanIfDue(policy, now.plusSeconds(5), now, List.of(), 0))
         .isNull();
@@ -217,7 +228,18 @@ class ScanStateMachineTest {
   @Test
   void periodicScanStartsWhenDueAndNoFullScanIsOpen() {
     var policy =
-        new ScanPolicy(1, ScanMode.NORMAL, 60_000, 0.1, 0, 4, true, List.of(), List.of(), Map.of(), ScanSchedule.AUTO);
+        new ScanPolicy(
+            1,
+            ScanMode.NORMAL,
+            60_000,
+            0.1,
+            0,
+            4,
+            true,
+            List.of(),
+            List.of(),
+            Map.of(),
+            ScanSchedule.AUTO);
     var ended = Instant.EPOCH;
     var due = ended.plusMillis(60_000);
     assertThat(AutoScanPolicy.periodicScanIfDue(policy, ended, due.minusMillis(1), List.of(), 0))

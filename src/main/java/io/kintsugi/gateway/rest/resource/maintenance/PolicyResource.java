@@ -1,7 +1,5 @@
 package io.kintsugi.gateway.rest.resource.maintenance;
 
-import java.util.Objects;
-import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ChangeHealPolicy;
@@ -12,6 +10,7 @@ import io.kintsugi.contract.metadata.RuntimeSettingsContract.Policies;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ScanPolicy;
 import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.model.scan.ScanMode;
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
 import io.kintsugi.gateway.rest.support.JsonNumbers;
@@ -24,6 +23,7 @@ import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -67,12 +67,14 @@ public record PolicyResource(MessageBus bus) {
         duration(body, "default_scan_interval"),
         body.number("deep_scan_probability"),
         body.longValue("bandwidth_limit_mbps"),
-        body.isKeyword(CONCURRENT_SCANNERS, AUTO) ? Integer.valueOf(RuntimeSettingsContract.AUTO) : body.intValue(CONCURRENT_SCANNERS),
+        body.isKeyword(CONCURRENT_SCANNERS, AUTO)
+            ? Integer.valueOf(RuntimeSettingsContract.AUTO)
+            : body.intValue(CONCURRENT_SCANNERS),
         body.flag("skip_system_objects"),
         body.texts("priority_buckets"),
         body.texts("scan_windows"),
         readMaxAges(body),
- body.choice("schedule", ScanSchedule.class));
+        body.choice("schedule", ScanSchedule.class));
   }
 
   private static @Nullable Map<String, Long> readMaxAges(JsonFieldReader body) {
@@ -107,9 +109,11 @@ public record PolicyResource(MessageBus bus) {
         body.flag("heal_verification_required"),
         readPriorityMapping(body.object("priority_mapping")),
         rebuildAfter(body),
-        body.isKeyword(THROTTLE_MBPS, AUTO) ? Long.valueOf(RuntimeSettingsContract.AUTO) : body.longValue(THROTTLE_MBPS),
+        body.isKeyword(THROTTLE_MBPS, AUTO)
+            ? Long.valueOf(RuntimeSettingsContract.AUTO)
+            : body.longValue(THROTTLE_MBPS),
         body.flag("restripe_paused"),
- body.flag("favor_repairs"));
+        body.flag("favor_repairs"));
   }
 
   /// Zero and `never` both disable the automatic rebuild.
@@ -194,7 +198,7 @@ public record PolicyResource(MessageBus bus) {
             .put("version", policy.version())
             .put("max_concurrent_heals", policy.maxConcurrentHeals())
             .put(THROTTLE_MBPS, Objects.requireNonNullElse(policy.throttleMbps(), AUTO))
-.put("favor_repairs", policy.favorRepairs())
+            .put("favor_repairs", policy.favorRepairs())
             .put("restripe_paused", policy.pausesRestripes())
             .put("emergency_heal_timeout", DurationFormat.formatExact(timeoutMillis))
             .put("emergency_heal_timeout_seconds", JsonNumbers.seconds(timeoutMillis))

@@ -2,8 +2,8 @@ package io.kintsugi.gateway.rest.resource.maintenance;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract;
+import io.kintsugi.contract.model.scan.ScanSchedule;
 import io.kintsugi.contract.origin.OutageContract;
 import io.kintsugi.gateway.rest.RestFixture;
 import java.util.List;
@@ -46,7 +46,8 @@ class PolicyResourceTest extends RestFixture {
                 true,
                 List.of("critical-data", "user-data"),
                 null,
-                null, null));
+                null,
+                null));
   }
 
   @Test
@@ -74,12 +75,14 @@ class PolicyResourceTest extends RestFixture {
 
   @Test
   void limitsAndScheduleCanBeAutomatic() {
-    client.call("PUT", "/admin/policy/scan", "{\"concurrent_scanners\":\"auto\",\"schedule\":\"full\"}");
+    client.call(
+        "PUT", "/admin/policy/scan", "{\"concurrent_scanners\":\"auto\",\"schedule\":\"full\"}");
     var scan = stubs.lastRequest(RuntimeSettingsContract.CHANGE_SCAN_POLICY);
     assertThat(scan.concurrentScanners()).isEqualTo(RuntimeSettingsContract.AUTO);
     assertThat(scan.schedule()).isEqualTo(ScanSchedule.FULL);
     var response =
-        client.call("PUT", "/admin/policy/heal", "{\"throttle_mbps\":\"auto\",\"favor_repairs\":true}");
+        client.call(
+            "PUT", "/admin/policy/heal", "{\"throttle_mbps\":\"auto\",\"favor_repairs\":true}");
     assertThat(response.data().getValue("throttle_mbps")).isEqualTo("auto");
     var heal = stubs.lastRequest(RuntimeSettingsContract.CHANGE_HEAL_POLICY);
     assertThat(heal.throttleMbps()).isEqualTo(RuntimeSettingsContract.AUTO);
@@ -91,7 +94,9 @@ class PolicyResourceTest extends RestFixture {
   void nothingElseStandsForAutomatic(String policy, String field) {
     for (var value : List.of("-1", "0", "\"fast\"", "\"20\"", "\"auto\\n\"", "true", "20.5")) {
       var body = "{\"%s\":%s}".formatted(field, value);
-      assertThat(client.call("PUT", "/admin/policy/" + policy, body).status()).as(body).isEqualTo(400);
+      assertThat(client.call("PUT", "/admin/policy/" + policy, body).status())
+          .as(body)
+          .isEqualTo(400);
     }
   }
 
