@@ -99,7 +99,10 @@ public final class MinioBenchmark implements Callable<Integer> {
   public Integer call() throws Exception {
     var selected =
         Workload.ALL.stream().filter(row -> isSelected(row.name()) && appliesToPeer(row)).toList();
-    if (selected.isEmpty() && !isSelected(MEMORY_ROW) && !patterns.contains(SPACE_ROW)) {
+    if (!regress
+        && selected.isEmpty()
+        && !isSelected(MEMORY_ROW)
+        && !patterns.contains(SPACE_ROW)) {
       var names = Workload.ALL.stream().map(Workload::name).toList();
       System.err.println(
           "No such row. Choose from " + MEMORY_ROW + ", " + SPACE_ROW + " and " + names);
