@@ -136,7 +136,7 @@ sealed interface ReadSourceSelection {
         Comparator.comparing(Candidate::preference)
             .thenComparing(Candidate::rank, OriginRank::compareIgnoringLatency)
             .thenComparing(Candidate::onOtherNode)
-            .thenComparing(candidate -> Integer.compare(candidate.index(), k))
+            .thenComparingInt(candidate -> Integer.compare(candidate.index(), k))
             .thenComparing(BEST_FIRST));
     return sorted.stream().limit(k).sorted(Comparator.comparingInt(Candidate::index)).toList();
   }
