@@ -157,11 +157,9 @@ class CachedPlanIT {
     var softly = new SoftAssertions();
     for (var table : TABLES) {
       var growth =
-          "SELECT now.n - e.n FROM (%s) now JOIN earlier e USING (relname) WHERE relname = '%s'";
-      softly
-          .assertThat(catalog.sql(growth.formatted(READS, table)))
-          .as(table)
-          .isBetween(0L, 1_500L);
+          "SELECT now.n - e.n FROM (%s) now JOIN earlier e USING (relname) WHERE relname = '%s'"
+              .formatted(READS, table);
+      softly.assertThat(catalog.sql(growth)).as(table).isBetween(0L, 1_500L);
     }
     softly.assertAll();
   }
