@@ -21,6 +21,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -221,7 +222,7 @@ final class DatabaseReplacer {
       LOG.warn(
           "Database rebuilt from the journal cause={} oldDirectory={}",
           pending.cause().label(),
-          pending.directory());
+          Objects.toString(pending.directory(), "none"));
     } else if (!isJournaled()) {
       save(state);
     }

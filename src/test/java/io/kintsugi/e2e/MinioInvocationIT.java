@@ -277,6 +277,7 @@ class MinioInvocationIT {
         var s3 = RunningMinio.connect(node.s3Url(), "renamed")) {
       assertThat(extract(Map.of("MINIO_ROOT_PASSWORD", secretOf(ROOT))).err())
           .contains("does not open");
+      assertThat(node.outputLines()).noneMatch(line -> line.contains("Start the node with"));
       assertThat(s3.get("from-mkdir", "large")).isEqualTo(body);
       assertThat(status(node.s3Url() + "/site/page")).isEqualTo("403");
       var replace = node.httpUrl() + "/api/v1/origins/disk-1/replace";

@@ -41,6 +41,8 @@ final class PolicyBackup {
   static final int VERSION = 2;
 
   private static final String PAGE = "page";
+  private static final String SCAN = "scan";
+  private static final String HEAL = "heal";
   private static final String RETENTION = "retention";
   private static final String BUCKET_POLICY = "bucket-policy";
 
@@ -162,10 +164,22 @@ final class PolicyBackup {
           DifferenceText.ofFields(toFields(content), toFields(currentContent)));
     }
 
-    private static JsonObject toFields(@Nullable String json) {
+    private JsonObject toFields(@Nullable String json) {
       var fields = new JsonObject(Objects.requireNonNullElse(json, "{}"));
       fields.remove("document");
+      fields.remove("version");
+      if (json != null && kind.equals(SCAN)) {
+        fields.put(
+            "concurrentScanners",
+            orAuto(StoredPolicyCodec.decodeScanPolicy(json).concurrentScanners()));
+      } else if (json != null && kind.equals(HEAL)) {
+        fields.put("throttleMbps", orAuto(StoredPolicyCodec.decodeHealPolicy(json).throttleMbps()));
+      }
       return fields;
+    }
+
+    private static Object orAuto(@Nullable Number limit) {
+      return limit == null ? "auto" : limit;
     }
 
     ChangedPolicy withContent(String value) {
@@ -322,7 +336,7 @@ final class PolicyBackup {
   }
 
   private static RetentionPolicy decodeUnversioned(String json) {
-    return StoredPolicyCodec.decodeRetentionPolicy(new JsonObject(json).put("version", 0).encode());
+    return StoredPolicyCodec.decodeRetentionPolicy(versioned(json));
   }
 
   private static @Nullable String queryText(Connection connection, String sql, String parameter)
@@ -347,10 +361,13 @@ final class PolicyBackup {
               new ChangedPolicy(
                   rows.getString(1),
                   rows.getString(2),
-                  rows.getString(3),
+                  inCurrentFormat(rows.getString(1), rows.getString(3)),
                   rows.getLong(4),
-                  rows.getString(6),
+                  inCurrentFormat(rows.getString(1), rows.getString(6)),
                   rows.getBoolean(7));
+          if (Objects.equals(policy.content(), policy.currentContent())) {
+            continue;
+          }
           if (rows.getBoolean(5)) {
             plan.keep(policy.toFinding(), RestorePlan.REPLICATED);
           } else {
@@ -360,6 +377,22 @@ final class PolicyBackup {
       }
       return changed;
     }
+  }
+
+  /// In a scan or heal policy of an earlier release, the same number can have another meaning.
+  private static @Nullable String inCurrentFormat(String kind, @Nullable String content) {
+    if (content == null) {
+      return null;
+    }
+    return switch (kind) {
+      case SCAN -> StoredPolicyCodec.encode(StoredPolicyCodec.decodeScanPolicy(versioned(content)));
+      case HEAL -> StoredPolicyCodec.encode(StoredPolicyCodec.decodeHealPolicy(versioned(content)));
+      default -> content;
+    };
+  }
+
+  private static String versioned(String json) {
+    return new JsonObject(json).put("version", 0).encode();
   }
 
   private static void restore(MessageBus bus, ChangedPolicy policy, AcceptedRisks accepted) {

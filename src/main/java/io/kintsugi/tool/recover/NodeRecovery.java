@@ -64,14 +64,16 @@ final class NodeRecovery {
   private final RecoveryInput input;
   private final PrintStream out;
   private final PrintStream err;
+  private final Runnable onRecovered;
   private final Promise<Void> cancelled = Promise.promise();
   private final Map<Disk, Map<String, Long>> journalVersions = new HashMap<>();
 
   /// Whether an origin has shown that the key is the right one.
   private boolean keyVerified;
 
-  NodeRecovery(RecoveryInput input, PrintStream out, PrintStream err) {
+  NodeRecovery(RecoveryInput input, PrintStream out, PrintStream err, Runnable onRecovered) {
     this.input = input;
+    this.onRecovered = onRecovered;
     this.out = out;
     this.err = err;
     keyVerified = input.survey().isKeyVerified();
@@ -276,8 +278,7 @@ final class NodeRecovery {
               ? "Every object is readable without them, but may have less redundancy."
               : "Objects that are unreadable until these origins return: " + unreadable);
     }
-    out.println("Start the node with:");
-    out.println("  " + input.serveCommand());
+    onRecovered.run();
     return complete && unreadable == 0 ? CommandContext.EXIT_OK : CommandContext.EXIT_DATA_LOSS;
   }
 

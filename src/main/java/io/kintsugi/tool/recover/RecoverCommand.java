@@ -15,6 +15,7 @@ import java.io.FileOutputStream;
 import java.io.OutputStream;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.function.Consumer;
 import picocli.CommandLine;
 
 /// Entry point of `kintsugi recover`.
@@ -33,6 +34,29 @@ public final class RecoverCommand {
   /// Returns the exit code. Progress and errors go to `err`.
   public static int run(OutputStream out, OutputStream err, Map<String, String> env, String... args)
       throws InterruptedException {
+    var safeOut = new TerminalSafePrintStream(out);
+    Consumer<String> printNextStep =
+        serveCommand -> {
+          safeOut.println("Start the node with:");
+          safeOut.println("  " + serveCommand);
+        };
+    return run(safeOut, err, env, printNextStep, args);
+  }
+
+  /// For a caller that then starts the node itself.
+  static int runBeforeStart(
+      OutputStream out, OutputStream err, Map<String, String> env, String... args)
+      throws InterruptedException {
+    return run(new TerminalSafePrintStream(out), err, env, _ -> {}, args);
+  }
+
+  private static int run(
+      TerminalSafePrintStream out,
+      OutputStream err,
+      Map<String, String> env,
+      Consumer<String> onRecovered,
+      String[] args)
+      throws InterruptedException {
     var parser = NodeCommands.parser("recover");
     // Origins are not trusted, and their content appears in messages.
     var safeErr = new TerminalSafePrintStream(err);
@@ -48,7 +72,8 @@ public final class RecoverCommand {
       MinioDriveCheck.checkFirstStart(config);
       var input = RecoveryInput.check(options, parsed, config, env);
       configureLogging(config);
-      return new NodeRecovery(input, new TerminalSafePrintStream(out), safeErr).run();
+      return new NodeRecovery(input, out, safeErr, () -> onRecovered.accept(input.serveCommand()))
+          .run();
     } catch (RuntimeException e) {
       ("kintsugi: " + e.getMessage()).lines().forEach(safeErr::println);
       return e instanceof CommandLine.ParameterException ? EXIT_USAGE : CommandContext.EXIT_FAILED;

@@ -114,7 +114,8 @@ public record VolumeStart(List<String> serveArguments, ServerFiles files) {
     var marker = layout.home().recoveryMarker();
     SecretFile.write(marker, "");
     int exitCode =
-        RecoverCommand.run(out, err, withKey, concat(options, locations).toArray(String[]::new));
+        RecoverCommand.runBeforeStart(
+            out, err, withKey, concat(options, locations).toArray(String[]::new));
     // A recovery turns the log off.
     LoggingConfigurator.resetLevel("root");
     if (exitCode != CommandContext.EXIT_OK && exitCode != CommandContext.EXIT_DATA_LOSS) {

@@ -511,6 +511,45 @@ class BackupVerticleIT {
   }
 
   @Test
+  void dryRunComparesTheLimitsOfAnEarlierReleaseByTheirMeaning() throws Exception {
+    var heal =
+        new JsonObject(
+            """
+            {"version": 1, "maxConcurrentHeals": 2, "emergencyHealTimeoutMillis": 1000,
+             "autoHealEnabled": true, "healVerificationRequired": true, "priorityMapping": {},
+             "maxWorkers": 4, "queueCapacity": 5, "throttleMbps": 50}
+            """);
+    var scan =
+        new JsonObject(
+            """
+            {"version": 1, "defaultScanMode": "Normal", "defaultScanIntervalMillis": 86400000,
+             "deepScanProbability": 0.1, "bandwidthLimitMbps": 0, "concurrentScanners": 4,
+             "skipSystemObjects": false, "priorityBuckets": [], "scanWindows": [],
+             "maxVerificationAgeMillis": {}}
+            """);
+    savePolicies(heal, scan);
+    var dryRun = restoring(backup(), true);
+    heal.put("favorRepairs", false);
+    scan.put("schedule", "auto");
+
+    savePolicies(heal.copy().putNull("throttleMbps"), scan.copy().put("concurrentScanners", 0));
+    assertThat(client.request(BackupContract.RESTORE_BACKUP, dryRun).differences()).isEmpty();
+
+    savePolicies(heal, scan);
+    assertThat(client.request(BackupContract.RESTORE_BACKUP, dryRun).differences())
+        .map(difference -> difference.detail())
+        .containsExactly(
+            "throttle_mbps: 50 now, auto in the backup",
+            "concurrent_scanners: 4 now, auto in the backup");
+  }
+
+  private void savePolicies(JsonObject heal, JsonObject scan) throws SQLException {
+    sql(
+        "DELETE FROM policy; INSERT INTO policy (name, json, version) VALUES ('heal', '%s', 1), ('scan', '%s', 1)"
+            .formatted(heal, scan));
+  }
+
+  @Test
   void restoreKeepsChannelsRulesAndHistoryThatTheBackupLacks() throws Exception {
     SchemaMigrator.migrateSchema(database, "alert");
     sql("INSERT INTO alert.channel VALUES ('saved', '{}', 'old')");
