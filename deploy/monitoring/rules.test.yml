@@ -105,6 +105,19 @@ tests:
       - {alertname: KintsugiStorageCapacityCritical, eval_time: 7m}
       - {alertname: KintsugiStorageCapacityWarning, eval_time: 12m}
 
+  # An alert outlasts a dip within its hysteresis.
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_origin_used_ratio{job="kintsugi",instance="a",origin="nas"}'
+        values: 0.94 0.96 0.94x3 0.92
+    alert_rule_test:
+      - {alertname: KintsugiOriginAlmostFull, eval_time: 0m}
+      - {alertname: KintsugiOriginAlmostFull, eval_time: 6m}
+    promql_expr_test:
+      - expr: count(ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{}', value: 1}]
+
   # A cause inhibits its consequences on the same origin only.
   - interval: 1m
     input_series:

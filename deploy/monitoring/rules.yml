@@ -50,7 +50,9 @@ groups:
     rules:
       - alert: KintsugiStorageCapacityWarning
         expr: |
-          max by (job, layout) (kintsugi_pool_used_ratio) > 0.8
+          (max by (job, layout) (kintsugi_pool_used_ratio) > 0.8
+          or max by (job, layout) (kintsugi_pool_used_ratio) > 0.78
+          and on (job, layout) ALERTS{alertname="KintsugiStorageCapacityWarning", alertstate="firing"})
           unless on (job, layout) ALERTS{alertname=~"Kintsugi(StorageCapacityCritical)"}
         for: 0m
         labels: {severity: warning}
@@ -60,7 +62,9 @@ groups:
 
       - alert: KintsugiStorageCapacityCritical
         expr: |
-          max by (job, layout) (kintsugi_pool_used_ratio) > 0.95
+          (max by (job, layout) (kintsugi_pool_used_ratio) > 0.95
+          or max by (job, layout) (kintsugi_pool_used_ratio) > 0.93
+          and on (job, layout) ALERTS{alertname="KintsugiStorageCapacityCritical", alertstate="firing"})
         for: 0m
         labels: {severity: critical}
         annotations:
@@ -69,7 +73,9 @@ groups:
 
       - alert: KintsugiOriginAlmostFull
         expr: |
-          max by (job, origin) (kintsugi_origin_used_ratio) > 0.95
+          (max by (job, origin) (kintsugi_origin_used_ratio) > 0.95
+          or max by (job, origin) (kintsugi_origin_used_ratio) > 0.93
+          and on (job, origin) ALERTS{alertname="KintsugiOriginAlmostFull", alertstate="firing"})
         for: 0m
         labels: {severity: warning}
         annotations:
@@ -87,7 +93,9 @@ groups:
 
       - alert: KintsugiBucketQuotaWarning
         expr: |
-          max by (job, bucket) (kintsugi_bucket_quota_used_ratio) > 0.8
+          (max by (job, bucket) (kintsugi_bucket_quota_used_ratio) > 0.8
+          or max by (job, bucket) (kintsugi_bucket_quota_used_ratio) > 0.78
+          and on (job, bucket) ALERTS{alertname="KintsugiBucketQuotaWarning", alertstate="firing"})
           unless on (job, bucket) ALERTS{alertname=~"Kintsugi(BucketQuotaCritical)"}
         for: 0m
         labels: {severity: warning}
@@ -97,7 +105,9 @@ groups:
 
       - alert: KintsugiBucketQuotaCritical
         expr: |
-          max by (job, bucket) (kintsugi_bucket_quota_used_ratio) > 0.95
+          (max by (job, bucket) (kintsugi_bucket_quota_used_ratio) > 0.95
+          or max by (job, bucket) (kintsugi_bucket_quota_used_ratio) > 0.93
+          and on (job, bucket) ALERTS{alertname="KintsugiBucketQuotaCritical", alertstate="firing"})
         for: 0m
         labels: {severity: critical}
         annotations:
@@ -106,7 +116,9 @@ groups:
 
       - alert: KintsugiStorageFillingUp
         expr: |
-          min by (job, layout) (kintsugi_pool_full_in_seconds) < 604800
+          (min by (job, layout) (kintsugi_pool_full_in_seconds) < 604800
+          or min by (job, layout) (kintsugi_pool_full_in_seconds) < 691200
+          and on (job, layout) ALERTS{alertname="KintsugiStorageFillingUp", alertstate="firing"})
           unless on (job, layout) ALERTS{alertname=~"Kintsugi(StorageCapacityWarning|StorageCapacityCritical)"}
         for: 60m
         labels: {severity: warning}
@@ -402,7 +414,9 @@ groups:
 
       - alert: KintsugiOriginInodesLow
         expr: |
-          min by (job, origin) (kintsugi_origin_free_inodes) < 10000
+          (min by (job, origin) (kintsugi_origin_free_inodes) < 10000
+          or min by (job, origin) (kintsugi_origin_free_inodes) < 11000
+          and on (job, origin) ALERTS{alertname="KintsugiOriginInodesLow", alertstate="firing"})
           unless on (job, origin) ALERTS{alertname=~"Kintsugi(OriginAlmostFull|OriginDown)"}
         for: 5m
         labels: {severity: warning}
@@ -412,7 +426,9 @@ groups:
 
       - alert: KintsugiDataDirectoryFilling
         expr: |
-          min by (job, node) (kintsugi_node_free_bytes) < 2147483648
+          (min by (job, node) (kintsugi_node_free_bytes) < 2147483648
+          or min by (job, node) (kintsugi_node_free_bytes) < 2415919104
+          and on (job, node) ALERTS{alertname="KintsugiDataDirectoryFilling", alertstate="firing"})
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -421,7 +437,9 @@ groups:
 
       - alert: KintsugiDataDirectoryFullSoon
         expr: |
-          min by (job, node) (kintsugi_node_full_in_seconds) < 604800
+          (min by (job, node) (kintsugi_node_full_in_seconds) < 604800
+          or min by (job, node) (kintsugi_node_full_in_seconds) < 691200
+          and on (job, node) ALERTS{alertname="KintsugiDataDirectoryFullSoon", alertstate="firing"})
           unless on (job, node) ALERTS{alertname=~"Kintsugi(DataDirectoryFilling)"}
         for: 60m
         labels: {severity: warning}

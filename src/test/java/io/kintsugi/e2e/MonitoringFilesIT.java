@@ -198,26 +198,24 @@ class MonitoringFilesIT {
     }
     double breach = rule.threshold() + (rule.comparison() == Comparison.ABOVE ? 0.01 : -0.01);
     long wait = Math.ceilDiv(rule.forMillis(), 60_000);
-    var test =
-        """
-        interval: 1m
-        input_series:
-          - {series: 'kintsugi_%1$s{%2$s,instance="a"}', values: %3$f %4$fx%5$d %3$f}
-          - {series: 'kintsugi_%1$s{%2$s,instance="b"}', values: %3$f %3$fx%5$d %3$f}
-        alert_rule_test:
-          - {alertname: %6$s, eval_time: %5$dm}
-          - {alertname: %6$s, eval_time: %9$dm}
-        promql_expr_test:
-          - expr: ALERTS
-            eval_time: %8$dm
-            exp_samples:
-              - labels: 'ALERTS{%2$s,alertname="%6$s",alertstate="firing",severity="%7$s"}'
-                value: 1
-        """;
     return YAML.readTree(
         String.format(
             Locale.ROOT,
-            test,
+            """
+            interval: 1m
+            input_series:
+              - {series: 'kintsugi_%1$s{%2$s,instance="a"}', values: %3$f %4$fx%5$d %10$f}
+              - {series: 'kintsugi_%1$s{%2$s,instance="b"}', values: %3$f %3$fx%5$d %10$f}
+            alert_rule_test:
+              - {alertname: %6$s, eval_time: %5$dm}
+              - {alertname: %6$s, eval_time: %9$dm}
+            promql_expr_test:
+              - expr: ALERTS
+                eval_time: %8$dm
+                exp_samples:
+                  - labels: 'ALERTS{%2$s,alertname="%6$s",alertstate="firing",severity="%7$s"}'
+                    value: 1
+            """,
             rule.selector().metric(),
             labels,
             rule.threshold(),
@@ -226,7 +224,8 @@ class MonitoringFilesIT {
             PrometheusRules.alertName(rule),
             rule.severity().label(),
             wait + 1,
-            wait + 2));
+            wait + 2,
+            PrometheusRules.clearingValue(rule)));
   }
 
   @Test
@@ -268,7 +267,7 @@ class MonitoringFilesIT {
     matches("by \\(([^)]*)\\)", expression)
         .forEach(list -> labels.addAll(List.of(list.split(", ", -1))));
     // Prometheus adds these.
-    labels.removeAll(List.of("job", "instance"));
+    labels.removeAll(List.of("job", "instance", "alertname", "alertstate"));
     for (var metric : matches("\\b((?:kintsugi|jvm|vertx)_\\w+)", expression)) {
       assertThat(samples)
           .filteredOn(sample -> sample.startsWith(metric + " ") || sample.startsWith(metric + "{"))

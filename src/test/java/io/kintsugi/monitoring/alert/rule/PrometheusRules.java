@@ -19,7 +19,8 @@ import java.util.regex.Pattern;
 /// Translates the built-in alert rules into a group of Prometheus rules.
 ///
 /// Every node reports the state of the whole store, so a rule takes the worst value among the
-/// nodes. Hysteresis and `resolveAfterMillis` are not translated.
+/// nodes. `resolveAfterMillis` is not translated, since older versions of Prometheus reject
+/// `keep_firing_for`.
 public final class PrometheusRules {
   /// Starts the generated part of `rules.yml`.
   static final String HEADER =
@@ -89,6 +90,30 @@ public final class PrometheusRules {
   }
 
   private static String condition(AlertRule rule) {
+    var threshold = BigDecimal.valueOf(rule.threshold());
+    if (rule.hysteresis() == 0) {
+      return comparison(rule, threshold);
+    }
+    return """
+    (%s
+              or %s
+              and on (%s) ALERTS{alertname="%s", alertstate="firing"})\
+    """
+        .formatted(
+            comparison(rule, threshold),
+            comparison(rule, clearingValue(rule)),
+            grouping(rule),
+            alertName(rule));
+  }
+
+  /// Returns the value at which a firing alert ends.
+  public static BigDecimal clearingValue(AlertRule rule) {
+    var margin = BigDecimal.valueOf(rule.hysteresis());
+    return BigDecimal.valueOf(rule.threshold())
+        .add(rule.comparison() == Comparison.ABOVE ? margin.negate() : margin);
+  }
+
+  private static String comparison(AlertRule rule, BigDecimal threshold) {
     var selector = rule.selector();
     if (selector.windowMillis() != 0) {
       throw new IllegalArgumentException("Cannot translate the window of rule " + rule.name());
@@ -106,7 +131,7 @@ public final class PrometheusRules {
             selector.metric(),
             matchers.isEmpty() ? "" : "{" + matchers + "}",
             above ? ">" : "<",
-            BigDecimal.valueOf(rule.threshold()).stripTrailingZeros().toPlainString());
+            threshold.stripTrailingZeros().toPlainString());
   }
 
   /// Omits an inhibitor with a label that the rule lacks, since it might concern something else.
