@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.FutureTask;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -351,6 +352,7 @@ class MinioInvocationIT {
   }
 
   @Test
+  @Tag("long")
   void restartByMcServesTheRenewedCertificateOrIsRefused() throws Exception {
     var issue =
         """

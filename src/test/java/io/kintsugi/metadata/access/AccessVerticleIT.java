@@ -132,6 +132,7 @@ import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -1354,6 +1355,7 @@ class AccessVerticleIT {
   }
 
   @Test
+  @Tag("long")
   void initialCredentialsAreReturnedWhileTheJournalHangs() {
     catalog.hangJournal();
 
