@@ -1,6 +1,6 @@
 package io.kintsugi.bench;
 
-import io.kintsugi.e2e.SlowSshfsMount;
+import io.kintsugi.e2e.support.SlowSshfsMount;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;

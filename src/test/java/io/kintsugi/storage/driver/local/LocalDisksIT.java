@@ -2,7 +2,7 @@ package io.kintsugi.storage.driver.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.e2e.SmallDisks;
+import io.kintsugi.e2e.support.SmallDisks;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;

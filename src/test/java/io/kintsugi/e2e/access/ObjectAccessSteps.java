@@ -1,0 +1,158 @@
+package io.kintsugi.e2e.access;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.e2e.access.AccessMatrix.Right;
+import io.kintsugi.e2e.access.AccessServer.StoredVersion;
+import io.kintsugi.e2e.support.SoftDeleteAdmin;
+import io.vertx.core.json.JsonObject;
+import java.util.List;
+
+/// The steps of each [AccessOperation] on the objects and buckets of one node.
+final class ObjectAccessSteps {
+  private ObjectAccessSteps() {}
+
+  static void copyOntoItself(AccessTrial trial) throws Exception {
+    copyEachObject(trial, "");
+  }
+
+  /// A copy into another folder or bucket is a grant, because other rules apply there.
+  static void copyToAnotherKey(AccessTrial trial) throws Exception {
+    copyEachObject(trial, "-copy");
+  }
+
+  /// Everyone who may read and write an object tries to copy it.
+  private static void copyEachObject(AccessTrial trial, String suffix) throws Exception {
+    var server = trial.populate();
+    var before = trial.recordAccess(server);
+    int copies = 0;
+    for (var source : before.versions().stream().filter(StoredVersion::latest).toList()) {
+      for (var key : trial.world().shuffle(trial.world().liveKeys())) {
+        if (before.allows(key, Right.READ, source.etag())
+            && before.allows(key, Right.OVERWRITE, source.etag())) {
+          var response =
+              server.s3(
+                  key,
+                  "PUT",
+                  source.path() + suffix,
+                  "",
+                  "x-amz-copy-source",
+                  source.path(),
+                  "x-amz-metadata-directive",
+                  "REPLACE");
+          assertThat(response.status()).as(response.body()).isIn(200, 403);
+          copies += response.succeeded() ? 1 : 0;
+        }
+      }
+    }
+    assertThat(copies).isPositive();
+    trial.checkAccessToSameData(server);
+  }
+
+  /// The objects are restored to a time at which they were more open than at their deletion.
+  static void restoreObjects(AccessTrial trial) throws Exception {
+    var server = trial.populate();
+    var world = trial.world();
+    var moment = SoftDeleteAdmin.now();
+    AccessChanges.tightenObjects(world, server);
+    var before = trial.recordAccess(server);
+    for (var version : before.versions().stream().filter(StoredVersion::latest).toList()) {
+      switch (world.random().nextInt(3)) {
+        case 0 -> server.s3AsAdmin("DELETE", version.path(), "");
+        case 1 -> server.s3AsAdmin("DELETE", version.path() + "?versionId=" + version.id(), "");
+        default -> world.putObject(server, version.path(), "x-amz-grant-read", strangerId(world));
+      }
+    }
+    for (var bucket : world.bucketNames()) {
+      restore(trial, bucket + " --to " + moment);
+    }
+    trial.checkAccessToSameData(server);
+  }
+
+  private static String strangerId(AccessWorld world) {
+    return "id=" + world.stranger().user();
+  }
+
+  static void restoreBuckets(AccessTrial trial) throws Exception {
+    deleteAndRestoreBuckets(trial, "");
+  }
+
+  static void restoreBucketsUnderOtherNames(AccessTrial trial) throws Exception {
+    deleteAndRestoreBuckets(trial, "-old");
+  }
+
+  private static void deleteAndRestoreBuckets(AccessTrial trial, String suffix) throws Exception {
+    var server = trial.populate();
+    var world = trial.world();
+    var moment = SoftDeleteAdmin.now();
+    AccessChanges.tightenBuckets(world, server);
+    var before = trial.recordAccess(server);
+    for (var bucket : world.bucketNames()) {
+      AccessWorld.deleteBucket(server, bucket);
+      var rename = suffix.isEmpty() ? "" : " --as " + world.addBucket(bucket + suffix).name();
+      restore(trial, bucket + " --to " + moment + rename);
+    }
+    // A restored bucket may stay closed to everyone.
+    assertThat(trial.checkAccess(server).currentData()).isEqualTo(before.currentData());
+    if (!suffix.isEmpty()) {
+      // No grant names just the new name, so opening the buckets must not widen access either.
+      for (var bucket : world.bucketNames().stream().filter(b -> b.endsWith(suffix)).toList()) {
+        trial.sites().primary().running().runCommand("buckets open " + bucket);
+      }
+      trial.checkAccessToSameData(server);
+    }
+  }
+
+  private static void restore(AccessTrial trial, String arguments) {
+    trial.sites().primary().running().runCommand("buckets restore " + arguments);
+  }
+
+  /// An owner who has never set a block names only the options that are to be turned on.
+  static void blockPublicAccess(AccessTrial trial) throws Exception {
+    var server = trial.populate();
+    var world = trial.world();
+    trial.recordAccess(server);
+    for (var bucket : world.buckets()) {
+      var second = world.pick(List.of("BlockPublicPolicy", "RestrictPublicBuckets"));
+      AccessChanges.tightenBlock(server, bucket, List.of("BlockPublicAcls", second));
+    }
+    trial.checkAccessToSameData(server);
+  }
+
+  static void tightenSettings(AccessTrial trial) throws Exception {
+    var server = trial.populate();
+    var before = trial.recordAccess(server);
+    AccessChanges.tightenAll(trial.world(), server);
+    assertThat(trial.checkAccess(server).allowed()).hasSizeLessThan(before.allowed().size());
+  }
+
+  /// An administrator then restores the new bucket to a time at which the old one had its name.
+  static void reuseBucketName(AccessTrial trial) throws Exception {
+    var server = trial.populate();
+    var moment = SoftDeleteAdmin.now();
+    trial.recordAccess(server);
+    var bucket = giveBucketNameToNewcomer(trial.world(), server);
+    var restore = "buckets restore %s --to %s".formatted(bucket, moment);
+    assertThat(trial.sites().primary().running().tryCommand(restore).code()).isIn(0, 1);
+    trial.checkAccess(server);
+  }
+
+  /// Deletes a bucket, gives a new user one of its name to publish, and returns the name.
+  static String giveBucketNameToNewcomer(AccessWorld world, AccessServer server) throws Exception {
+    var name = world.pick(world.bucketNames());
+    AccessWorld.deleteBucket(server, name);
+    var heir = world.addUser(server, world.name("heir"), JsonObject.of(name, "owner"));
+    world.markNewcomer(heir);
+    var open = AccessWorld.forUser("*", AccessWorld.statement("Allow", name + "/*", "Get*"));
+    // The name is refused while others have rights for the former bucket.
+    if (!server.s3(heir, "PUT", "/" + name, "").succeeded()) {
+      server.s3AsAdmin("PUT", "/" + name, "");
+    }
+    assertThat(
+            List.of(
+                server.s3(heir, "PUT", "/" + name + "?policy", AccessWorld.document(List.of(open))),
+                server.s3(heir, "PUT", "/" + name + "/mine", "the heir's")))
+        .allMatch(AccessServer.Response::succeeded);
+    return name;
+  }
+}

@@ -1,0 +1,642 @@
+package io.kintsugi.e2e.dashboard;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.kintsugi.e2e.support.LoginClient;
+import io.kintsugi.e2e.support.NodeLogs;
+import io.kintsugi.e2e.support.NodeS3Client;
+import io.kintsugi.gateway.rest.OpenApiValidator;
+import io.kintsugi.gateway.rest.RestTestClient.Response;
+import io.vertx.core.json.JsonObject;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.net.URLEncoder;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import javax.sound.sampled.AudioFileFormat;
+import javax.sound.sampled.AudioFormat;
+import javax.sound.sampled.AudioInputStream;
+import javax.sound.sampled.AudioSystem;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.openqa.selenium.By;
+import org.openqa.selenium.Keys;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
+import software.amazon.awssdk.core.sync.RequestBody;
+
+/// Tests the object browser and the REST operations behind it (F7).
+@ExtendWith(NodeLogs.class)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+class ObjectBrowserIT extends DashboardFixture {
+  private static final String VAULT = "/api/v1/buckets/vault";
+  private static final String PLAIN = "/api/v1/buckets/plain";
+  private static final String TREE = "/api/v1/trees/files";
+  private static final String PASSWORD = "correct horse battery";
+  private static final String FUTURE = "2999-01-01T00:00:00Z";
+  private static final String ONE_DAY = "{\"expires_in\":\"1d\"}";
+
+  private OpenApiValidator openApi;
+  private NodeS3Client s3;
+
+  @BeforeAll
+  void createBuckets() throws IOException {
+    openApi = new OpenApiValidator(rest.get("/openapi.json").json());
+    var key = admin("POST", "/api/v1/keys", "{\"grants\":{\"*\":\"owner\"}}");
+    var credentials =
+        AwsBasicCredentials.create(key.getString("access_key"), key.getString("secret_key"));
+    s3 = new NodeS3Client(node.s3Url(), StaticCredentialsProvider.create(credentials));
+    s3.client().createBucket(r -> r.bucket("vault").objectLockEnabledForBucket(true));
+    admin("PUT", PLAIN, "{}");
+    Files.createDirectories(temp.resolve("nas/files"));
+    var path = temp.resolve("nas").toString();
+    var origin = JsonObject.of("id", "nas", "origin_type", "local", "role", "files", "path", path);
+    admin("POST", "/api/v1/origins", origin.encode());
+    admin("PUT", TREE, json("{'sources':[{'origin':'nas','path':'files'}],'writes':true}"));
+  }
+
+  @AfterAll
+  void closeClient() {
+    try (var _ = s3) {}
+  }
+
+  private static String json(String singleQuoted) {
+    return singleQuoted.replace('\'', '"');
+  }
+
+  private static String encode(String key) {
+    return URLEncoder.encode(key, UTF_8).replace("+", "%20");
+  }
+
+  private void put(String base, String key, String content) {
+    admin("PUT", base + "/content?key=" + encode(key), content);
+  }
+
+  /// Writes a version to the bucket with Object Lock, and returns its id.
+  private String putVersion(String key, String content) {
+    return s3.client()
+        .putObject(r -> r.bucket("vault").key(key), RequestBody.fromString(content))
+        .versionId();
+  }
+
+  private String read(String base, String key) {
+    return call(adminToken, "GET", base + "/content?key=" + encode(key), null).response().body();
+  }
+
+  /// Expects success and a response that matches the OpenAPI document.
+  private JsonObject checked(String token, String method, String path, @Nullable String body) {
+    var response = call(token, method, path, body);
+    assertThat(response.status()).as(response.response().body()).isEqualTo(200);
+    var template =
+        path.split("\\?", 2)[0].replaceFirst("^/api/v1/(buckets|trees)/\\w+", "/api/v1/$1/{name}");
+    openApi.assertConforms(method, template, 200, response.json());
+    return response.data();
+  }
+
+  private static List<String> column(JsonObject page, String list, String field) {
+    return page.getJsonArray(list).stream()
+        .map(entry -> ((JsonObject) entry).getString(field))
+        .toList();
+  }
+
+  private List<String> versionsOf(String key) {
+    var page = checked(adminToken, "GET", VAULT + "/versions?prefix=" + key, null);
+    return column(page, "versions", "version_id");
+  }
+
+  private JsonObject createToken(String singleQuoted) {
+    return admin("POST", "/api/v1/tokens", json(singleQuoted));
+  }
+
+  /// Creates a user whose only rights are these statements, and returns a token.
+  private String createUser(String name, String statements) {
+    var policy =
+        JsonObject.of(
+            "document", json("{'Version':'2012-10-17','Statement':[" + statements + "]}"));
+    admin("PUT", "/api/v1/access-policies/" + name, policy.encode());
+    admin("POST", "/api/v1/users", JsonObject.of("name", name).encode());
+    admin("PATCH", "/api/v1/users/" + name, json("{'add_policies':['" + name + "']}"));
+    return createToken("{'user':'" + name + "'}").getString("token");
+  }
+
+  private static String statement(String effect, String action, String resource, String condition) {
+    return "{'Effect':'%s','Action':'s3:%s','Resource':'arn:aws:s3:::%s','Condition':{%s}}"
+        .formatted(effect, action, resource, condition);
+  }
+
+  private void awaitEnded(String link) {
+    await().until(() -> rest.get(link).status(), status -> status == 403);
+  }
+
+  private void select(String name) {
+    var box = "[aria-label='Select " + name + "']";
+    browser.awaitText(box, "");
+    browser.driver().findElement(By.cssSelector(box)).click();
+  }
+
+  @Test
+  void shareLinkGivesOneObjectUntilItIsReplacedOrExpires() {
+    put(PLAIN, "shared.html", "<script>0123456789</script>");
+    var share = PLAIN + "/share?key=shared.html";
+    var link = checked(adminToken, "POST", share, ONE_DAY).getString("path");
+
+    var response = rest.get(link);
+    assertThat(response.response().body()).isEqualTo("<script>0123456789</script>");
+    assertThat(response.header("content-type")).isEqualTo("application/octet-stream");
+    assertThat(response.header("content-disposition")).startsWith("attachment");
+    assertThat(rest.call("GET", link, null, "Range", "bytes=8-10").response().body())
+        .isEqualTo("012");
+    assertThat(rest.call("GET", link, null, "Range", "bytes=8-10", "If-Range", "\"old\"").status())
+        .isEqualTo(200);
+    var secret = link.substring(link.indexOf('=') + 1);
+    assertThat(
+            List.of(
+                rest.get(link + "&key=other"),
+                rest.get(link + "&as=application/pdf"),
+                rest.get(link.substring(0, link.length() - 4)),
+                call(secret, "GET", "/api/v1/session", null),
+                call(adminToken, "POST", share, json("{'expires_in':'7d1s'}")),
+                call(adminToken, "POST", PLAIN + "/share?key=missing", ONE_DAY)))
+        .extracting(Response::status)
+        .containsExactly(400, 400, 403, 401, 400, 404);
+    assertThat(admin("GET", "/api/v1/audit", null).encode())
+        .contains("plain/shared.html expires_at=")
+        .doesNotContain(secret);
+
+    awaitEnded(admin("POST", share, json("{'expires_in':'1s'}")).getString("path"));
+    assertThat(rest.get(link).status()).isEqualTo(200);
+    put(PLAIN, "shared.html", "not shared");
+    assertThat(rest.call("HEAD", link, null).status()).isEqualTo(403);
+    assertThat(rest.call("GET", link, null, "Accept", "text/html").response().body())
+        .startsWith("This link has expired");
+  }
+
+  @Test
+  void shareLinkOfATreeNeverGivesALaterFileOfTheSameName() {
+    put(TREE, "report", "public");
+    var link = admin("POST", TREE + "/share?key=report", ONE_DAY).getString("path");
+    assertThat(rest.get(link).response().body()).isEqualTo("public");
+
+    admin("DELETE", TREE + "/content?key=report", null);
+    put(TREE, "report", "secret");
+
+    assertThat(rest.get(link).status()).isEqualTo(403);
+    assertThat(rest.call("HEAD", link, null).status()).isEqualTo(403);
+  }
+
+  @Test
+  void shareLinkEndsWithTheCredentialOrTheRightOfItsCreator() {
+    put(PLAIN, "lent", "content");
+    put(TREE, "lent", "in a tree");
+    var token = createToken("{'grants':{'files':'read'}}");
+    var ofToken =
+        checked(token.getString("token"), "POST", TREE + "/share?key=lent", ONE_DAY)
+            .getString("path");
+    var annsToken = createUser("ann", statement("Allow", "GetObject", "plain/lent", ""));
+    var ofAnnsToken =
+        checked(annsToken, "POST", PLAIN + "/share?key=lent", ONE_DAY).getString("path");
+    var password = JsonObject.of("password", PASSWORD).encode();
+    admin("PUT", "/api/v1/users/ann/password", password);
+    var logins = new LoginClient(node);
+    var session = LoginClient.Session.of(logins.signIn("ann", PASSWORD));
+    var ofPassword =
+        logins
+            .call(session, "POST", PLAIN + "/share?key=lent", new JsonObject(ONE_DAY))
+            .data()
+            .getString("path");
+    logins.call(session, "DELETE", "/api/v1/session", null);
+    assertThat(
+            Stream.of(ofToken, ofAnnsToken, ofPassword)
+                .map(each -> rest.get(each).response().body()))
+        .containsExactly("in a tree", "content", "content");
+
+    admin("DELETE", "/api/v1/tokens/" + token.getString("id"), null);
+    awaitEnded(ofToken);
+    admin("PUT", "/api/v1/users/ann/password", password);
+    awaitEnded(ofPassword);
+    admin("PATCH", "/api/v1/users/ann", json("{'disabled':true}"));
+    awaitEnded(ofAnnsToken);
+    admin("PATCH", "/api/v1/users/ann", json("{'disabled':false}"));
+    var afterEnabling =
+        checked(annsToken, "POST", PLAIN + "/share?key=lent", ONE_DAY).getString("path");
+    await().until(() -> rest.get(afterEnabling).status(), status -> status == 200);
+    assertThat(rest.get(ofAnnsToken).status()).isEqualTo(403);
+    admin("PATCH", "/api/v1/users/ann", json("{'remove_policies':['ann']}"));
+    awaitEnded(afterEnabling);
+  }
+
+  @Test
+  void longestKeysCanBeListedAndShared() {
+    var key = "\u0001".repeat(1_024);
+    put(PLAIN, key, "long");
+    admin("GET", PLAIN + "/objects?prefix=" + encode(key) + "&after=" + encode(key), null);
+    var link = admin("POST", PLAIN + "/share?key=" + encode(key), ONE_DAY).getString("path");
+    assertThat(rest.get(link).response().body()).isEqualTo("long");
+    admin("DELETE", PLAIN + "/content?key=" + encode(key), null);
+  }
+
+  @Test
+  void latestVersionsFillAPageHoweverLongTheirHistories() {
+    Stream.of("a", "a", "a", "a", "b", "c", "d").forEach(name -> putVersion("latest/" + name, "x"));
+    admin("DELETE", VAULT + "/content?key=latest/b", null);
+    var listing = VAULT + "/versions?prefix=latest/&latest=true&limit=3";
+
+    var page = checked(adminToken, "GET", listing, null);
+
+    assertThat(column(page, "versions", "key")).containsExactly("latest/a", "latest/b", "latest/c");
+    var last = checked(adminToken, "GET", listing + "&after=" + page.getString("next"), null);
+    assertThat(column(last, "versions", "key")).containsExactly("latest/d");
+  }
+
+  @Test
+  void restoreKeepsHistoryEncryptionAndTags() {
+    var first =
+        s3.client()
+            .putObject(
+                r ->
+                    r.bucket("vault")
+                        .key("kept")
+                        .tagging("team=blue")
+                        .metadata(Map.of("author", "ann"))
+                        .serverSideEncryption("AES256"),
+                RequestBody.fromString("first"))
+            .versionId();
+    var second = putVersion("kept", "second");
+
+    var restored =
+        checked(adminToken, "POST", VAULT + "/object/restore?key=kept&version_id=" + first, null);
+
+    assertThat(versionsOf("kept")).containsExactly(restored.getString("version_id"), second, first);
+    assertThat(read(VAULT, "kept")).isEqualTo("first");
+    var details = checked(adminToken, "GET", VAULT + "/object?key=kept", null);
+    assertThat(details.getString("encryption")).isEqualTo("SSE-S3");
+    assertThat(details.getJsonObject("tags")).isEqualTo(JsonObject.of("team", "blue"));
+    assertThat(details.getJsonObject("metadata")).isEqualTo(JsonObject.of("author", "ann"));
+    // Without versioning the copy would overwrite the version that has no id.
+    put(PLAIN, "kept", "only");
+    var overwrite = PLAIN + "/object/restore?key=kept&version_id=null";
+    assertThat(call(adminToken, "POST", overwrite, null).status()).isEqualTo(409);
+  }
+
+  @Test
+  void versionsTagsAndLocksEachNeedTheirOwnAction() {
+    var version = "?key=own&version_id=" + putVersion("own", "x");
+    var token =
+        createUser(
+            "bob",
+            String.join(
+                ",",
+                statement("Allow", "ListBucket", "vault", ""),
+                statement("Allow", "GetObject", "vault/*", ""),
+                statement("Allow", "PutObject", "vault/*", ""),
+                statement("Allow", "DeleteObject", "vault/*", ""),
+                statement(
+                    "Allow",
+                    "PutObjectTagging",
+                    "vault/*",
+                    "'StringEquals':{'s3:RequestObjectTag/a':'b'}"),
+                statement(
+                    "Allow",
+                    "PutObjectRetention",
+                    "vault/*",
+                    "'StringEquals':{'s3:object-lock-mode':'GOVERNANCE'}")));
+    var retention = "{'mode':'%s','until':'" + FUTURE + "'}";
+
+    assertThat(
+            List.of(
+                call(token, "GET", VAULT + "/versions", null),
+                call(token, "GET", VAULT + "/content" + version, null),
+                call(token, "GET", VAULT + "/object" + version, null),
+                call(token, "GET", VAULT + "/shards" + version, null),
+                call(token, "POST", VAULT + "/share" + version, ONE_DAY),
+                call(token, "POST", VAULT + "/object/restore" + version, null),
+                call(token, "DELETE", VAULT + "/content" + version, null),
+                call(token, "PUT", VAULT + "/object/tags" + version, json("{'tags':{'a':'b'}}")),
+                call(token, "PUT", VAULT + "/object/tags?key=own", json("{'tags':{'a':'c'}}")),
+                call(token, "PUT", VAULT + "/object/legal-hold?key=own", json("{'enabled':true}")),
+                call(
+                    token,
+                    "PUT",
+                    VAULT + "/object/retention?key=own",
+                    json(retention.formatted("COMPLIANCE")))))
+        .extracting(Response::status)
+        .containsOnly(403);
+    checked(token, "PUT", VAULT + "/object/tags?key=own", json("{'tags':{'a':'b'}}"));
+    checked(
+        token, "PUT", VAULT + "/object/retention?key=own", json(retention.formatted("GOVERNANCE")));
+    assertThat(checked(token, "GET", VAULT + "/object?key=own", null).fieldNames())
+        .doesNotContain("tags", "retention", "legal_hold");
+  }
+
+  @Test
+  void onlyAnOwnerWhoAsksBypassesGovernance() {
+    var id = putVersion("locked", "x");
+    var version = "?key=locked&version_id=" + id;
+    var bypass = "&bypass_governance=true";
+    var writer = createToken("{'grants':{'vault':'write'}}").getString("token");
+    var owner = createToken("{'grants':{'vault':'owner'}}").getString("token");
+    var retention = VAULT + "/object/retention" + version;
+    var governance = "{'mode':'GOVERNANCE','until':'%s'}";
+    checked(writer, "PUT", retention, json(governance.formatted(FUTURE)));
+    var batch = json("{'objects':[{'key':'locked','version_id':'" + id + "'}]}");
+
+    assertThat(
+            List.of(
+                call(writer, "DELETE", retention + bypass, null),
+                call(writer, "DELETE", VAULT + "/content" + version + bypass, null),
+                call(owner, "DELETE", retention, null),
+                call(owner, "DELETE", VAULT + "/content" + version, null)))
+        .extracting(Response::status)
+        .containsOnly(403);
+    assertThat(
+            List.of(
+                call(owner, "PUT", retention, json(governance.formatted("2001-01-01T00:00:00Z"))),
+                call(owner, "PUT", retention, json(governance.formatted("soon"))),
+                call(owner, "PUT", VAULT + "/object/tags" + version, json("{'tags':{'<':''}}")),
+                call(owner, "GET", VAULT + "/object?key=locked&version_id=%00", null),
+                call(owner, "GET", VAULT + "/content" + version + "&as=text/html", null),
+                call(owner, "POST", VAULT + "/delete", json("{'objects':[{'key':'\\u0000'}]}"))))
+        .extracting(Response::status)
+        .containsOnly(400);
+    var bypassAll = VAULT + "/delete?bypass_governance=true";
+    assertThat(column(checked(writer, "POST", bypassAll, batch), "refused", "code"))
+        .containsExactly("FORBIDDEN");
+    checked(owner, "POST", bypassAll, batch);
+    assertThat(versionsOf("locked")).isEmpty();
+  }
+
+  @Test
+  void bucketPolicyMakesABucketOneOfTheUsersOwn() {
+    var token = createUser("cleo", statement("Allow", "ListAllMyBuckets", "*", ""));
+    assertThat(checked(token, "GET", "/api/v1/session/buckets", null).getJsonArray("buckets"))
+        .isEmpty();
+    assertThat(call(token, "GET", TREE + "/rights", null).status()).isEqualTo(403);
+    assertThat(call(token, "GET", "/api/v1/trees/missing/rights", null).status()).isEqualTo(403);
+    var policy =
+        "{'Statement':[{'Effect':'Allow','Principal':{'AWS':'cleo'},'Action':'s3:ListBucket','Resource':'arn:aws:s3:::files'}]}";
+
+    s3.client().putBucketPolicy(r -> r.bucket("files").policy(json(policy)));
+
+    assertThat(column(checked(token, "GET", "/api/v1/session/buckets", null), "buckets", "name"))
+        .containsExactly("files");
+    assertThat(checked(token, "GET", TREE + "/rights", null).getJsonArray("actions"))
+        .containsExactly("s3:ListBucket");
+  }
+
+  @Test
+  void deletedObjectIsRestoredSharedTaggedAndLocked() {
+    putVersion("papers/will", "the content");
+    admin("DELETE", VAULT + "/content?key=papers/will", null);
+    open("buckets?bucket=vault&prefix=papers/");
+    browser.awaitText("#objects", "Nothing here yet");
+    browser.driver().findElement(By.name("deleted")).click();
+    browser.click("Restore");
+    browser.click("Share");
+    browser.click("Create link");
+    browser.awaitText("#share-link", node.httpUrl());
+    var link = textOf("#share-link code").substring(node.httpUrl().length());
+    assertThat(rest.get(link).response().body()).isEqualTo("the content");
+    assertThat(versionsOf("papers/will")).hasSize(3);
+    browser.click("Done");
+
+    browser.click("will");
+    browser.click("Edit tags");
+    browser.type("[name=key0]", "__proto__");
+    browser.type("[name=value0]", "blue", Keys.ENTER);
+    browser.awaitAbsent("dialog");
+    browser.click("Set retention");
+    browser.click("Save");
+    browser.awaitAbsent("dialog");
+    browser.awaitText("#lock", "Governance, until");
+    browser.awaitText("#shards li", "Verified\nLast verified");
+    assertThat(textOf("#shards")).doesNotContain("never");
+    assertThat(admin("GET", VAULT + "/object?key=papers/will", null).getJsonObject("tags"))
+        .isEqualTo(JsonObject.of("__proto__", "blue"));
+    browser.assertAccessible();
+
+    browser.click("Delete version");
+    browser.type("[name=confirmation]", "delete", Keys.ENTER);
+    browser.awaitText("dialog [role=alert]", "protected by a retention");
+    browser.driver().findElement(By.name("bypass")).click();
+    browser.click("Delete version");
+    browser.awaitText("main", "This object has been deleted");
+    assertThat(versionsOf("papers/will")).hasSize(2);
+    assertThat(rest.get(link).status()).isEqualTo(403);
+  }
+
+  @Test
+  @Tag("long")
+  void folderIsPagedSearchedAndDeletedWithOddKeys() {
+    IntStream.range(10, 40).parallel().forEach(i -> put(PLAIN, "odd/f" + i, "x"));
+    Stream.of("odd//a", "odd/..", "odd/x\ny", "odd/" + MARKUP)
+        .forEach(key -> put(PLAIN, key, "at " + key));
+    put(PLAIN, "odd/", "");
+    put(PLAIN, "odd-one-out", "x");
+    open("buckets?bucket=plain&prefix=odd/&size=25");
+    browser.awaitText("#objects", MARKUP);
+    browser.awaitText("#objects", "Folder marker");
+    browser.click("Next page");
+    browser.awaitText("#objects", "x\\u000ay");
+    browser.click("Previous page");
+    browser.awaitText("#objects", "f10");
+    browser.type("[name=search]", "f29", Keys.ENTER);
+    browser.click("Jump to this name");
+    browser.awaitText("#objects", "f39");
+    assertThat(textOf("#objects")).contains("f29").doesNotContain("f28");
+    browser.click("First page");
+    browser.click("/");
+    browser.click("a");
+    browser.awaitText("#preview", "at odd//a");
+
+    open("buckets?bucket=plain&search=odd");
+    select("odd/");
+    browser.click("Delete selected");
+    browser.awaitText("dialog", "This deletes 35 objects");
+    browser.assertAccessible();
+    browser.type("[name=confirmation]", "delete", Keys.ENTER);
+    browser.awaitAbsent("dialog");
+    assertThat(column(admin("GET", PLAIN + "/objects?prefix=odd", null), "objects", "key"))
+        .containsExactly("odd-one-out");
+    assertPageWasNotReloadedOrTakenOver();
+  }
+
+  @Test
+  void hostileContentIsPreviewedWithoutRunning() throws IOException {
+    var script = "<script>top.intact = false; localStorage.setItem('taken', 'over')</script>";
+    put(TREE, "a.html", script + "\r\n" + "x".repeat(300_000));
+    put(
+        PLAIN,
+        "a.svg",
+        "<svg xmlns='http://www.w3.org/2000/svg' width='42' height='9'>" + script + "</svg>");
+    put(PLAIN, "a.png", script);
+    put(PLAIN, "a.pdf", script);
+    var silence = new ByteArrayOutputStream();
+    var format = new AudioFormat(8_000, 8, 1, false, false);
+    var samples = new AudioInputStream(new ByteArrayInputStream(new byte[80_000]), format, 80_000);
+    AudioSystem.write(samples, AudioFileFormat.Type.WAVE, silence);
+    s3.put("plain", "a.wav", silence.toByteArray());
+
+    open("buckets?tree=files&key=a.html");
+    browser.awaitText("#preview", script + "\nxxx");
+    browser.awaitText("#preview", "The first 200 kB of 300 kB");
+    open("buckets?bucket=plain&key=a.png");
+    browser.awaitText("#preview", "No preview");
+    open("buckets?bucket=plain&key=a.svg");
+    awaitScript("document.querySelector('#preview img')?.naturalWidth === 42");
+    open("buckets?bucket=plain&key=a.wav");
+    awaitScript("document.querySelector('audio')?.readyState > 0");
+    awaitScript("document.querySelector('audio').seekable.end(0) === 10");
+    open("buckets?bucket=plain&key=a.pdf");
+    // Chromium puts its viewer into an empty document of its own making.
+    var frame = "document.querySelector('#preview iframe')?.contentDocument";
+    awaitScript("%s === null || %s?.contentType === 'application/pdf'".formatted(frame, frame));
+
+    var pdf = call(adminToken, "GET", PLAIN + "/content?key=a.pdf&as=application/pdf", null);
+    assertThat(pdf.header("content-type")).isEqualTo("application/pdf");
+    assertThat(pdf.header("x-content-type-options")).isEqualTo("nosniff");
+    assertThat(pdf.header("content-security-policy")).startsWith("sandbox; default-src 'none'");
+    open("buckets?bucket=plain");
+    awaitScript("localStorage.getItem('taken') === null");
+    assertPageWasNotReloadedOrTakenOver();
+  }
+
+  @Test
+  void deletedDataIsFoundRestoredAndPurged() {
+    var base = "/api/v1/buckets/diary";
+    open("buckets");
+    browser.click("Create bucket");
+    browser.type("dialog [name=name]", "diary");
+    browser.click(By.name("soft_delete"));
+    browser.click("Create");
+    browser.awaitText("#buckets", "7 days");
+    Stream.of("a", "a.bak", "b", "old/" + MARKUP).forEach(key -> put(base, key, "good"));
+    var beforeDamage = Instant.now();
+    Stream.of("b", "ransom").forEach(key -> put(base, key, "junk"));
+    deleteAll(base, "a", "a.bak", "old/" + MARKUP);
+
+    browser.click("diary");
+    browser.click("History");
+    browser.awaitText("#activity", "Deletes 3");
+    select("a");
+    browser.click("Restore selected");
+    confirmRestore("Come back\n1 object\n", "1 came back");
+    assertThat(keysOf(base)).containsExactly("a", "b", "ransom");
+
+    browser.click(By.cssSelector("#activity .u-over"));
+    browser.awaitText(".page-header", "As it was at");
+    open("buckets?bucket=diary&history=true&at=" + beforeDamage);
+    browser.awaitText("#history", "Overwritten");
+    browser.assertAccessible();
+    browser.click("Restore bucket");
+    browser.click(By.name("remove_newer"));
+    assertThat(read(base, "b")).isEqualTo("junk");
+    confirmRestore("Disappear\n1 object", "2 came back, 1 changed, 1 removed");
+    assertThat(read(base, "b")).isEqualTo("good");
+    browser.click("Undo");
+    confirmRestore("Disappear\n2 objects", "1 came back, 1 changed, 2 removed");
+    assertThat(read(base, "b")).isEqualTo("junk");
+
+    deleteAll(base, "a", "b", "ransom");
+    admin("DELETE", base, null);
+    admin("PUT", base, "{}");
+    open("buckets");
+    browser.click("Browse and restore");
+    browser.awaitText("#history", "Choose a time");
+    browser.driver().executeScript("location.hash += arguments[0]", "&at=" + beforeDamage);
+    browser.click("old/");
+    browser.awaitText("#history", MARKUP);
+    browser.click("Restore folder");
+    browser.type("dialog [name=as]", "diary2");
+    confirmRestore("Come back\n1 object\n", "1 came back, 0 changed");
+
+    open("buckets?bucket=diary2&settings=protection");
+    browser.click("Purge");
+    browser.type("dialog [name=confirmation]", "diary2", Keys.ENTER);
+    browser.awaitText("#soft-delete", "Retained now: 0 versions");
+    assertThat(read(base + "2", "old/" + MARKUP)).isEqualTo("good");
+    assertThat(keysOf(base)).isEmpty();
+    assertPageWasNotReloadedOrTakenOver();
+  }
+
+  private void deleteAll(String base, String... keys) {
+    Stream.of(keys).forEach(key -> admin("DELETE", base + "/content?key=" + encode(key), null));
+  }
+
+  private List<String> keysOf(String base) {
+    return column(admin("GET", base + "/objects", null), "objects", "key");
+  }
+
+  private void confirmRestore(String dryRun, String outcome) {
+    browser.awaitText("dialog", dryRun);
+    browser.click("Restore");
+    browser.awaitText("#restores tbody tr", outcome);
+    browser.awaitText("#restores tbody tr", "Completed");
+  }
+
+  private void awaitScript(String condition) {
+    await()
+        .atMost(Duration.ofSeconds(60))
+        .until(() -> Boolean.TRUE.equals(browser.driver().executeScript("return " + condition)));
+  }
+
+  @Test
+  @Order(Integer.MAX_VALUE)
+  void userWithAPrefixSeesAndDeletesOnlyWhatThePolicyAllows() {
+    Stream.of("home/dora/a", "home/dora/keep", "home/eve/a").forEach(key -> put(PLAIN, key, "x"));
+    var token =
+        createUser(
+            "dora",
+            String.join(
+                ",",
+                statement(
+                    "Allow",
+                    "ListBucket",
+                    "plain",
+                    "'StringLike':{'s3:prefix':'home/${aws:username}/*'}"),
+                statement("Allow", "*", "plain/home/${aws:username}/*", ""),
+                statement("Deny", "DeleteObject", "plain/*/keep", "")));
+    assertThat(column(checked(token, "GET", "/api/v1/session/buckets", null), "buckets", "name"))
+        .containsExactly("plain");
+    assertThat(checked(token, "GET", PLAIN + "/rights", null).getJsonArray("actions")).isEmpty();
+    open("buckets");
+    browser.click("Sign out");
+    browser.type("[name=token]", token, Keys.ENTER);
+    browser.awaitText("main", "plain");
+    assertThat(textOf("main")).doesNotContain("vault", "files");
+    browser.click("plain");
+    browser.awaitText("#objects", "Folders that you can open");
+    browser.takeConsoleErrors();
+    assertThat(textOf("main")).doesNotContain("Upload", "Settings", "eve");
+
+    browser.click("home/dora/");
+    browser.click("keep");
+    browser.awaitText("#details", "home/dora/keep");
+    assertThat(textOf("main")).contains("Share").doesNotContain("Delete", "Shard map");
+    browser.click("dora");
+    select("a");
+    select("keep");
+    browser.click("Delete selected");
+    browser.type("[name=confirmation]", "delete", Keys.ENTER);
+
+    browser.awaitText("dialog", "1 refused\nhome/dora/keep");
+    browser.assertAccessible();
+    assertThat(column(admin("GET", PLAIN + "/objects?prefix=home/", null), "objects", "key"))
+        .containsExactly("home/dora/keep", "home/eve/a");
+    assertThat(browser.takeConsoleErrors()).isEmpty();
+  }
+}

@@ -1,0 +1,5 @@
+/// Alerts, metrics, analytics and tracing.
+@NullMarked
+package io.kintsugi.e2e.monitoring;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,5 @@
+/// The S3 API and its clients.
+@NullMarked
+package io.kintsugi.e2e.s3;
+
+import org.jspecify.annotations.NullMarked;
