@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
@@ -371,7 +372,8 @@ class OriginVerticleTest {
     var names = List.of(SHARDS.name(index).path());
     fixture.request(
         OriginGcContract.REMOVE_PATHS.at("disk-1"),
-        new OriginGcContract.PathBatch(fixture.incarnation("disk-1"), names, false, null));
+        new OriginGcContract.PathBatch(
+            fixture.incarnation("disk-1"), names, false, IoClass.CLEANUP));
   }
 
   @Test
