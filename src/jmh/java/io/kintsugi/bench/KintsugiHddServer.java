@@ -57,7 +57,8 @@ final class KintsugiHddServer implements HddServer {
       restartAround(step);
       return;
     }
-    requestForEachOrigin("PATCH", "", "{\"enabled\":false}");
+    requestForEachOrigin(
+        "PATCH", "?accept_risk=unreadable-data,writes-stop", "{\"enabled\":false}");
     TimeUnit.SECONDS.sleep(2);
     step.run();
     requestForEachOrigin("PATCH", "", "{\"enabled\":true}");
