@@ -9,6 +9,11 @@ import io.kintsugi.contract.origin.CatalogRegistryContract;
 import io.kintsugi.contract.origin.CatalogRegistryContract.DropOrigin;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.tree.CatalogDirectoryTimeContract;
+import io.kintsugi.contract.tree.CatalogDirectoryTimeContract.DirectoryHistory;
+import io.kintsugi.contract.tree.CatalogDirectoryTimeContract.GetDirectoryHistory;
+import io.kintsugi.contract.tree.CatalogDirectoryTimeContract.SaveSeenDirectories;
+import io.kintsugi.contract.tree.CatalogDirectoryTimeContract.SeenDirectory;
 import io.kintsugi.contract.tree.CatalogTreeContract;
 import io.kintsugi.contract.tree.CatalogTreeContract.DropTree;
 import io.kintsugi.contract.tree.CatalogTreeContract.FileName;
@@ -34,6 +39,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.DisplayName;
@@ -85,6 +91,32 @@ class CatalogTreeIT {
 
   private Tree save(PutTree request) {
     return catalog.call(CatalogTreeContract.SAVE_TREE, request);
+  }
+
+  @Test
+  void directoryHistoryHasExactTimesAndIgnoresFilesFromTheFuture() {
+    var later = TIME.plusSeconds(5);
+    for (var seen :
+        List.of(
+            new SeenDirectory("usb", TIME, null),
+            new SeenDirectory("usb", TIME, TIME),
+            new SeenDirectory("usb", later, null))) {
+      catalog.call(
+          CatalogDirectoryTimeContract.SAVE_SEEN_DIRECTORIES,
+          new SaveSeenDirectories("nas", List.of(seen)));
+    }
+    var future = Instant.now().plusSeconds(86_400);
+    Map.of("usb/a/b", TIME, "usb/future", future, "usb2/c", later, "usb.txt", later)
+        .forEach((path, time) ->
+            catalog.call(
+                CatalogTreeContract.SAVE_FILE_RECORD,
+                new SaveFileRecord("nas", path, new Fingerprint(1, time, null), CHECKSUM)));
+
+    var get = CatalogDirectoryTimeContract.GET_DIRECTORY_HISTORY;
+    assertThat(catalog.call(get, new GetDirectoryHistory("nas", "usb")))
+        .isEqualTo(new DirectoryHistory(new SeenDirectory("usb", later, TIME), TIME));
+    assertThat(catalog.call(get, new GetDirectoryHistory("other", "usb")))
+        .isEqualTo(new DirectoryHistory(null, null));
   }
 
   @Test

@@ -51,6 +51,10 @@ import io.kintsugi.contract.origin.OriginRole;
 import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.contract.risk.Risk;
+import io.kintsugi.contract.tree.CatalogDirectoryTimeContract;
+import io.kintsugi.contract.tree.CatalogDirectoryTimeContract.DirectoryHistory;
+import io.kintsugi.contract.tree.CatalogDirectoryTimeContract.GetDirectoryHistory;
+import io.kintsugi.contract.tree.CatalogDirectoryTimeContract.SeenDirectory;
 import io.kintsugi.contract.tree.CatalogTreeContract;
 import io.kintsugi.contract.tree.CatalogTreeContract.FileRoot;
 import io.kintsugi.contract.tree.CatalogTreeContract.RecordedMounts;
@@ -124,6 +128,8 @@ public final class OriginFixture {
   final List<OriginState> changes = new CopyOnWriteArrayList<>();
   final Map<String, String> roots = new ConcurrentHashMap<>();
   private final Map<String, Map<String, String>> mountPoints = new ConcurrentHashMap<>();
+  final Map<GetDirectoryHistory, SeenDirectory> seenDirectories = new ConcurrentHashMap<>();
+  final Map<GetDirectoryHistory, Instant> newestFiles = new ConcurrentHashMap<>();
   final List<Damage> damages = new CopyOnWriteArrayList<>();
   final OriginFakeSessions sessions = new OriginFakeSessions();
   final OriginFakeRegistry registry = new OriginFakeRegistry(rows);
@@ -199,6 +205,19 @@ public final class OriginFixture {
                     (path, id) -> mounts.merge(path, id, (old, _) -> old.isEmpty() ? id : old));
             return Future.succeededFuture(new RecordedMounts(mounts));
           });
+      bus.handle(
+          CatalogDirectoryTimeContract.SAVE_SEEN_DIRECTORIES,
+          request -> {
+            for (var seen : request.directories()) {
+              seenDirectories.put(new GetDirectoryHistory(request.originId(), seen.path()), seen);
+            }
+            return Future.succeededFuture(new EmptyResponse());
+          });
+      bus.handle(
+          CatalogDirectoryTimeContract.GET_DIRECTORY_HISTORY,
+          request ->
+              Future.succeededFuture(
+                  new DirectoryHistory(seenDirectories.get(request), newestFiles.get(request))));
       bus.handle(
           CatalogLeaseContract.CHECK_LEASE_EPOCH,
           request -> {

@@ -58,6 +58,7 @@ public final class OriginDefinitionRepository {
           + " e AS (DELETE FROM origin_safe_mode WHERE origin_id = $1),"
           + " f AS (DELETE FROM file_root WHERE origin_id = $1),"
           + " mounts AS (DELETE FROM file_mount WHERE origin_id = $1),"
+          + " directories AS (DELETE FROM file_directory WHERE origin_id = $1),"
           + " g AS (DELETE FROM tree_file WHERE origin_id = $1),"
           + " h AS (DELETE FROM health_override WHERE origin_id = $1),"
           + " traffic AS (DELETE FROM origin_traffic WHERE origin_id = $1),"

@@ -5,6 +5,7 @@ import static io.kintsugi.metadata.catalog.dispatch.FenceMode.IGNORE_FENCE;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 
+import io.kintsugi.contract.tree.CatalogDirectoryTimeContract;
 import io.kintsugi.contract.tree.CatalogTreeContract;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract;
 import io.kintsugi.contract.tree.CatalogTreeVerificationContract;
@@ -78,6 +79,11 @@ public final class CatalogTreeHandlers {
     dispatcher.handle(CatalogTreeContract.SAVE_FILE_ROOT, IGNORE_FENCE, files::saveRoot);
     var mounts = new MountPointRepository(databases.general());
     dispatcher.handle(CatalogTreeContract.RECORD_MOUNT_POINTS, JOURNAL_ASYNC, mounts::record);
+    var directories = new DirectoryTimeRepository(databases.general());
+    dispatcher.handle(
+        CatalogDirectoryTimeContract.SAVE_SEEN_DIRECTORIES, JOURNAL_ASYNC, directories::save);
+    dispatcher.handle(
+        CatalogDirectoryTimeContract.GET_DIRECTORY_HISTORY, CHECK_FENCE, directories::getHistory);
   }
 
   private static void registerWrites(CatalogDispatcher dispatcher, CatalogDatabases databases) {

@@ -71,7 +71,7 @@ public final class FileStat {
     if (origin.hasDirectories()) {
       origin.requireParentDirectories(path);
     }
-    var entry = origin.driver().stat(path);
+    var entry = origin.mounts().stat(path);
     if (entry.kind() == StorageDriver.Kind.OTHER) {
       return SymbolicLinkResolver.resolve(origin, path, boundary);
     }

@@ -87,7 +87,7 @@ public final class FileOrigin extends AbstractOrigin {
     directories = new SyncedDirectoryCache(driver);
     overwrites = new OverwriteLog(driver);
     var kind = liveConfig.kind();
-    mounts = new NestedMounts(this);
+    mounts = new NestedMounts(this, context);
     shared = config.clustered() && kind.isShared();
     formerOwnerFence = shared && kind != OriginKind.S3 ? new FormerOwnerFence(driver) : null;
     pager = new DirectoryPager(driver, env::nanos);

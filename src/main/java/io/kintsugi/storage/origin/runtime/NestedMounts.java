@@ -9,7 +9,9 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.driver.support.PathValidator;
 import io.kintsugi.storage.origin.io.IoTask;
+import io.vertx.core.Context;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.HashMap;
@@ -18,6 +20,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /// Remembers the file systems that were mounted below the root of a file origin, so that the empty
 /// directory that one leaves behind, or another disk in its place, is not taken for the deletion of
@@ -25,7 +28,8 @@ import java.util.function.Predicate;
 ///
 /// This machine's mount table is read for every request. Asking a file server costs a round trip,
 /// so its mount points are checked after each probe, before a change, and when something on them
-/// appears to be empty or missing.
+/// appears to be empty or missing. [UncoveredMountPoints] finds the lost disks that were never
+/// recognized as such.
 ///
 /// The mount points are read from the catalog only while it is not fenced, because a lost or
 /// outdated one could lack some.
@@ -39,6 +43,7 @@ public final class NestedMounts {
   private final StorageDriver driver;
   private final OriginKind kind;
   private final ServerMounts server;
+  private final UncoveredMountPoints uncovered;
 
   /// The server's mount points that were missing at their last check.
   private final Set<String> missingOnServer = ConcurrentHashMap.newKeySet();
@@ -50,13 +55,14 @@ public final class NestedMounts {
   private boolean searching;
   private boolean checkingAll;
 
-  NestedMounts(AbstractOrigin origin) {
+  NestedMounts(AbstractOrigin origin, Context context) {
     this.origin = origin;
     env = origin.env();
     originId = origin.id();
     driver = origin.driver();
     kind = origin.kind();
     server = new ServerMounts(driver);
+    uncovered = new UncoveredMountPoints(origin, context);
   }
 
   /// Completes once the recorded mount points are known.
@@ -75,32 +81,42 @@ public final class NestedMounts {
             (loaded && mounted.entrySet().stream().allMatch(this::isRecorded)
                     ? Future.<Void>succeededFuture()
                     : record(mounted, false))
-                .compose(_ -> checkAsync(List.copyOf(missingOnServer)))
-                .map(_ ->
-                    recorded.keySet().stream()
-                        .filter(path ->
-                            isOnServer(path)
-                                ? missingOnServer.contains(path)
-                                : isMissing(path, mounted))
-                        .sorted()
-                        .toList()));
+                .compose(_ -> checkAsync(List.copyOf(missingOnServer), this::checkOnServer))
+                .compose(_ -> checkAsync(List.copyOf(uncovered.paths()), uncovered::check))
+                .map(_ -> listMissing(mounted)));
+  }
+
+  private List<String> listMissing(Map<String, String> mounted) {
+    var missing =
+        recorded.keySet().stream()
+            .filter(path ->
+                isOnServer(path) ? missingOnServer.contains(path) : isMissing(path, mounted));
+    return Stream.concat(missing, uncovered.paths().stream()).distinct().sorted().toList();
   }
 
   /// Notices a new or missing disk even if no client asks for its files.
   void checkAll() {
+    uncovered.expireRootTime();
     if (!checkingAll) {
       checkingAll = true;
       findMissing()
-          .compose(_ -> checkAsync(recorded.keySet().stream().filter(this::isOnServer).toList()))
+          .compose(_ ->
+              checkAsync(
+                  recorded.keySet().stream().filter(this::isOnServer).toList(),
+                  this::checkOnServer))
           .onComplete(_ -> checkingAll = false);
     }
   }
 
+  private interface MountCheck {
+    boolean run(String mountPoint) throws DriverException;
+  }
+
   /// A mount point that cannot be checked keeps its state. Requests for it fail by themselves.
-  private Future<?> checkAsync(List<String> mountPoints) {
+  private Future<?> checkAsync(List<String> mountPoints, MountCheck check) {
     Future<?> checked = Future.succeededFuture();
     for (var mountPoint : mountPoints) {
-      checked = checked.transform(_ -> origin.runChecked(() -> checkOnServer(mountPoint)));
+      checked = checked.transform(_ -> origin.runChecked(() -> check.run(mountPoint)));
     }
     return checked.otherwiseEmpty();
   }
@@ -122,13 +138,18 @@ public final class NestedMounts {
 
   /// Notes a directory that a request has come across, which may be a server's mount point.
   void onDirectorySeen(String path, StorageDriver.Entry entry) {
-    if (kind != OriginKind.LOCAL && !recorded.containsKey(path)) {
+    if (kind == OriginKind.LOCAL) {
+      return;
+    }
+    uncovered.onDirectorySeen(path, entry.modified());
+    if (!recorded.containsKey(path)) {
       server.offer(path, entry.modified());
     }
   }
 
-  /// Looks for mount points among the directories that were seen, in the background.
+  /// Saves the directories that were seen and looks for mount points among them, in the background.
   public void searchServer() {
+    uncovered.saveSeen();
     if (searching || !server.hasQueued()) {
       return;
     }
@@ -151,6 +172,7 @@ public final class NestedMounts {
   public StorageDriver.Page readPage(
       String directory, String after, IoTask<StorageDriver.Page> reader) throws DriverException {
     var prefix = directory.isEmpty() ? "" : directory + "/";
+    var directories = uncovered.describe(directory);
     StorageDriver.Page page;
     try {
       page = reader.call();
@@ -159,6 +181,11 @@ public final class NestedMounts {
         onNotFound(directory);
       }
       throw e;
+    }
+    if (page.entries().isEmpty()) {
+      uncovered.check(directory);
+    } else {
+      uncovered.onEntriesSeen(directories);
     }
     for (var entry : page.entries()) {
       if (entry.kind() == StorageDriver.Kind.DIRECTORY) {
@@ -172,8 +199,26 @@ public final class NestedMounts {
     return page;
   }
 
+  /// Returns the entry of a path whose parents are directories. Fails with UNAVAILABLE if it is
+  /// missing from an uncovered mount point. Blocks.
+  public StorageDriver.Entry stat(String path) throws DriverException {
+    var directories = uncovered.describe(PathValidator.parent(path));
+    try {
+      var entry = driver.stat(path);
+      uncovered.onEntriesSeen(directories);
+      return entry;
+    } catch (DriverException e) {
+      if (e.isNotFound()) {
+        uncovered.checkAbove(path);
+        requireMounted(path);
+      }
+      throw e;
+    }
+  }
+
   /// Checks the server's mount points above and below a missing directory. Blocks.
   void onNotFound(String directory) throws DriverException {
+    uncovered.checkAbove(directory);
     checkMatching(path -> holds(path, directory) || holds(directory, path));
   }
 
@@ -216,7 +261,7 @@ public final class NestedMounts {
   }
 
   public boolean isEmpty() {
-    return recorded.isEmpty();
+    return recorded.isEmpty() && uncovered.paths().isEmpty();
   }
 
   /// Accepts that the missing file systems are gone for good.
@@ -224,7 +269,8 @@ public final class NestedMounts {
     if (kind == OriginKind.S3) {
       return Future.succeededFuture();
     }
-    return load()
+    return findMissing()
+        .compose(_ -> uncovered.acceptAll())
         .compose(_ -> listMounted())
         .compose(mounted -> origin.run(() -> withServerMounts(mounted)))
         .compose(mounted -> record(mounted, true))
@@ -248,6 +294,7 @@ public final class NestedMounts {
 
   /// Gives a rebuilt catalog what only this process still knows.
   void recordAgain() {
+    uncovered.saveAgain();
     if (!recorded.isEmpty()) {
       record(recorded, false);
     }
@@ -278,6 +325,11 @@ public final class NestedMounts {
   }
 
   private void requireMounted(String path, Predicate<String> askServer) throws DriverException {
+    for (var mountPoint : uncovered.paths()) {
+      if (holds(mountPoint, path) && uncovered.check(mountPoint)) {
+        throw toFailure(mountPoint);
+      }
+    }
     for (var mountPoint : recorded.keySet()) {
       if (holds(mountPoint, path)
           && (isOnServer(mountPoint)
