@@ -228,7 +228,7 @@ public final class KintsugiNode {
   private void deployVerticles(ClusterKeyCheck key) {
     key.warnIfExposed();
     for (var entry : verticles.entries()) {
-      // The catalog needs no key and is deployed first, so it can show whether one existed.
+      // The catalog starts without a key and is deployed first, so it can show whether one existed.
       if (!entry.name().equals("catalog")) {
         key.generateIfMissing(deployer.isRunning("catalog") ? bus() : null);
         keyRing();

@@ -115,6 +115,7 @@ record VerticleSettingsFactory(
   private CatalogVerticle.Settings catalog(NodeConfig config) {
     return new CatalogVerticle.Settings(
         database.address(),
+        config.clusterKeyFile(),
         database.embedded() != null,
         database.damage(),
         journaled,

@@ -20,6 +20,9 @@ public final class EncryptionMetadata {
   /// The part numbers and sizes of a completed upload; see [CipherLayout].
   private static final String PARTS_HEADER = "x-kintsugi-cipher-parts";
 
+  /// Stands for the encrypted members of a map in the catalog's rows, and nowhere else.
+  public static final String DIGESTS_MEMBER = "x-kintsugi-digests";
+
   static final String SSE_S3_PREFIX = "s1.";
   public static final String SSE_C_PREFIX = "c1.";
 

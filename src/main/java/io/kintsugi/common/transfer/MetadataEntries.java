@@ -3,6 +3,7 @@ package io.kintsugi.common.transfer;
 import static io.kintsugi.common.encryption.EncryptionMetadata.KEY_HEADER;
 import static io.kintsugi.contract.model.bucket.BucketQuota.METADATA_BYTES_PER_ENTRY;
 
+import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.core.Pure;
 import java.util.Map;
@@ -15,10 +16,17 @@ import org.jspecify.annotations.Nullable;
 /// replaces it.
 @Pure
 public final class MetadataEntries {
+  /// Where a map with encrypted members records its plain size, which is the one that counts.
+  public static final String PLAIN_BYTES_MEMBER = "bytes";
+
   private static final String SQL =
-      "greatest(0, (octet_length(@.key) + coalesce(octet_length(@.content_type), 0)"
-          + " + octet_length((@.headers - '%s')::text) + octet_length(@.metadata::text)"
-          + " + greatest(octet_length(@.attributes::text), %s)) / %s - 1)::bigint";
+      "greatest(0, (octet_length(@.key) + coalesce(octet_length(@.content_type), 0) + "
+          + mapBytesSql("@.headers", "(@.headers - '%s')")
+          + " + "
+          + mapBytesSql("@.metadata")
+          + " + greatest("
+          + mapBytesSql("@.attributes")
+          + ", %s)) / %s - 1)::bigint";
 
   /// The braces of an empty map, and the quotes and separators that each member needs.
   private static final int EMPTY_MAP_BYTES = 2;
@@ -39,6 +47,16 @@ public final class MetadataEntries {
     return SQL.formatted(KEY_HEADER, 0, METADATA_BYTES_PER_ENTRY).replace("@", alias);
   }
 
+  /// Returns the expression for the size of a map.
+  public static String mapBytesSql(String column) {
+    return mapBytesSql(column, column);
+  }
+
+  private static String mapBytesSql(String column, String counted) {
+    return "coalesce((%s #>> '{%s,%s}')::int, octet_length(%s::text))"
+        .formatted(column, EncryptionMetadata.DIGESTS_MEMBER, PLAIN_BYTES_MEMBER, counted);
+  }
+
   public static long of(String key, ObjectInfo info) {
     var contentType = info.contentType();
     long bytes =
@@ -50,7 +68,7 @@ public final class MetadataEntries {
     return Math.max(0, bytes / METADATA_BYTES_PER_ENTRY - 1);
   }
 
-  private static long mapBytes(Map<String, String> map, @Nullable String omittedKey) {
+  public static long mapBytes(Map<String, String> map, @Nullable String omittedKey) {
     long bytes = 0;
     for (var member : map.entrySet()) {
       if (!member.getKey().equals(omittedKey)) {

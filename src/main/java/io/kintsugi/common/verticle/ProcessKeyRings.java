@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
 
 /// Gives the verticles of a node the [KeyRing] that the node keeps up to date (ADR 15).
 public final class ProcessKeyRings {
@@ -16,6 +17,11 @@ public final class ProcessKeyRings {
 
   public static void register(Path keyFile, KeyRing keys) {
     BY_KEY_FILE.put(keyFile, keys);
+  }
+
+  /// Returns null until the node has loaded its keys.
+  public static @Nullable KeyRing find(Path keyFile) {
+    return BY_KEY_FILE.get(keyFile);
   }
 
   /// Returns the ring of the node with this key file. A verticle that is deployed without a node

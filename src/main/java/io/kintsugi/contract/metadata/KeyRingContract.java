@@ -49,6 +49,14 @@ public final class KeyRingContract {
   public static final RpcMethod<DataKeys, EmptyResponse> SAVE_DATA_KEYS =
       new RpcMethod<>("catalog.call.save-data-keys.v1", DataKeys.class, EmptyResponse.class);
 
+  /// Encrypts the digests in a page of the catalog's rows, unless they have the right key already.
+  public static final RpcMethod<RewriteDigests, DigestsRewritten> REWRITE_DIGESTS =
+      new RpcMethod<>(
+          "catalog.call.rewrite-digests.v1",
+          RewriteDigests.class,
+          DigestsRewritten.class,
+          PAGE_TIMEOUT_MILLIS);
+
   /// Queues a restripe for those of a page of segments that have an earlier key generation.
   public static final RpcMethod<EnqueueRewrites, OldSegments> ENQUEUE_REWRITES =
       new RpcMethod<>(
@@ -109,6 +117,16 @@ public final class KeyRingContract {
       keys = List.copyOf(keys);
     }
   }
+
+  /// A position in a pass over the catalog.
+  public record RewriteDigests(int table, @Nullable String after) {
+    public static final RewriteDigests FIRST = new RewriteDigests(0, null);
+  }
+
+  /// `next` is null on the last page.
+  ///
+  /// @param outdatedRows includes rows that were in use, and are left to the next pass
+  public record DigestsRewritten(int outdatedRows, @Nullable RewriteDigests next) {}
 
   /// Names the oldest generation that is kept.
   public record EnqueueRewrites(int generation, @Nullable String after) {}

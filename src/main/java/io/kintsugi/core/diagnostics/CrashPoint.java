@@ -187,6 +187,8 @@ public enum CrashPoint {
   UPGRADE_MIGRATING,
   /// The catalog is migrated; the data directory, or `postgres` in it, lacks the new stamp.
   UPGRADE_STAMPING,
+  /// A page of the catalog's digests is encrypted anew; the pass has not ended.
+  DIGESTS_REWRITTEN,
   /// A replica has caught up and stored its handover request, but not sent it.
   SITE_PROMOTING,
   /// A demoted site has become a replica; the response to the handover is not sent.

@@ -24,6 +24,7 @@ public final class ClusterKey {
   private static final String MAC_ALGORITHM = "HmacSHA256";
   private static final Pattern HEX_KEY = Pattern.compile("[0-9A-Fa-f]{64}");
   private static final String ID_INFO = "kintsugi/id/1";
+  private static final String DIGEST_INFO = "kintsugi/digest/1";
 
   private final byte[] secret;
   private final int keyId;
@@ -51,9 +52,10 @@ public final class ClusterKey {
 
   private ClusterKey(byte[] secret) {
     this.secret = secret;
-    keyId = ByteBuffer.wrap(derive(secret, ID_INFO)).getInt();
+    keyId = ByteBuffer.wrap(derive(secret, ID_INFO, MAC_BYTES)).getInt();
     for (var purpose : Purpose.values()) {
-      derivedKeys.put(purpose, new SecretKeySpec(derive(secret, purpose.info), MAC_ALGORITHM));
+      derivedKeys.put(
+          purpose, new SecretKeySpec(derive(secret, purpose.info, MAC_BYTES), MAC_ALGORITHM));
     }
   }
 
@@ -115,17 +117,22 @@ public final class ClusterKey {
     return aesKey(Purpose.OBJECT).getEncoded();
   }
 
+  /// Returns the AES-SIV key for the digests of encrypted objects in the catalog.
+  public byte[] digestKey() {
+    return derive(secret, DIGEST_INFO, 2 * BYTES);
+  }
+
   /// Checks a MAC in constant time.
   public boolean verifyMac(Purpose purpose, byte[] source, byte[] mac) {
     return MessageDigest.isEqual(mac(purpose, source), mac);
   }
 
-  private static byte[] derive(byte[] secret, String info) {
+  private static byte[] derive(byte[] secret, String info, int lengthBytes) {
     try {
       var parameters =
           HKDFParameterSpec.ofExtract()
               .addIKM(secret)
-              .thenExpand(info.getBytes(StandardCharsets.US_ASCII), MAC_BYTES);
+              .thenExpand(info.getBytes(StandardCharsets.US_ASCII), lengthBytes);
       return KDF.getInstance("HKDF-SHA256").deriveData(parameters);
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException("HKDF-SHA256 is not available in this JDK", e);

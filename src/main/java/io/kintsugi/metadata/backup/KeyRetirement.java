@@ -16,6 +16,7 @@ import io.kintsugi.contract.metadata.KeyRingContract.ListDataKeys;
 import io.kintsugi.contract.metadata.KeyRingContract.ListSecrets;
 import io.kintsugi.contract.metadata.KeyRingContract.OldSegments;
 import io.kintsugi.contract.metadata.KeyRingContract.ReplaceSecrets;
+import io.kintsugi.contract.metadata.KeyRingContract.RewriteDigests;
 import io.kintsugi.contract.metadata.KeyRingContract.StoredDataKey;
 import io.kintsugi.contract.model.task.TaskKind;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -96,9 +97,12 @@ final class KeyRetirement {
 
   private void retire(int generation) {
     long startNanos = env.nanos();
+    // Comes first, because it is not journaled: a copy of the database from before it then also
+    // lacks the restripes, and cannot pass for a current one.
+    boolean rewrapped = rewriteDigests();
     var old = enqueueRewrites(generation);
     rewrapSecrets();
-    boolean rewrapped = rewrapDataKeys();
+    rewrapped |= rewrapDataKeys();
     lastPass = Duration.ofNanos(env.nanos() - startNanos);
     var obstacle = describe(old);
     cleanPasses =
@@ -136,6 +140,10 @@ final class KeyRetirement {
     if (!lagging.isEmpty()) {
       lastPass = lastPass.plus(MIN_PAUSE);
       throw waitingFor(String.join(", ", lagging) + " to return or be removed");
+    }
+    // Only now is it certain that no node still writes with an old generation.
+    if (rewriteDigests()) {
+      throw waitingFor("a last check");
     }
     progress = new Retirement(0, progress.totalSegments(), "the journal to be rewritten");
     env.bus().call(JournalContract.PURGE, new PurgeJournal(generation));
@@ -185,6 +193,18 @@ final class KeyRetirement {
       }
     }
     return replacements;
+  }
+
+  /// Returns whether any row of the catalog had digests with an old key.
+  private boolean rewriteDigests() {
+    boolean found = false;
+    var position = RewriteDigests.FIRST;
+    while (position != null) {
+      var page = env.bus().call(KeyRingContract.REWRITE_DIGESTS, position);
+      found |= page.outdatedRows() > 0;
+      position = page.next();
+    }
+    return found;
   }
 
   /// Returns whether any SSE-S3 key had to be rewrapped.

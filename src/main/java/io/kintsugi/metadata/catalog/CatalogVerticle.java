@@ -33,6 +33,8 @@ import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.DatabaseStatusCache;
 import io.kintsugi.metadata.catalog.db.LostRowCheck;
 import io.kintsugi.metadata.catalog.db.SynchronousReplication;
+import io.kintsugi.metadata.catalog.digest.DigestCipher;
+import io.kintsugi.metadata.catalog.digest.DigestUpgrade;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.metadata.catalog.gc.CatalogGcHandlers;
 import io.kintsugi.metadata.catalog.heal.CatalogHealHandlers;
@@ -54,6 +56,7 @@ import io.kintsugi.metadata.catalog.tree.CatalogTreeHandlers;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Pool;
 import io.vertx.sqlclient.SqlConnection;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -77,6 +80,7 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
   /// @param publicAcls whether public ACLs apply in buckets whose owner has not decided that
   public record Settings(
       PgConnectionConfig database,
+      Path clusterKeyFile,
       boolean embedded,
       @Nullable String damage,
       boolean journal,
@@ -161,6 +165,7 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
   @Override
   public Future<?> start() {
     var database = settings().database();
+    DigestCipher.install(context, settings().clusterKeyFile());
     return vertx
         .executeBlocking(() -> {
           SchemaMigrator.migrate(database);
@@ -319,6 +324,7 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
         .compose(_ -> startUpkeep(db, integrity))
         .compose(_ -> env.bus().registered())
         .onSuccess(_ -> {
+          env.awaitNodeStart().onSuccess(_ -> DigestUpgrade.start(databases, env));
           if (!settings().publicAcls()) {
             env.awaitNodeStart().onSuccess(_ -> IgnoredAclSweep.start(db, env));
           }

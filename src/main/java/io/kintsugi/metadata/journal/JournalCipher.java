@@ -3,6 +3,7 @@ package io.kintsugi.metadata.journal;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.common.encryption.EncryptionMetadata;
+import io.kintsugi.common.encryption.JsonDigestCipher;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
@@ -59,7 +60,7 @@ public record JournalCipher(KeyRing keys, String clusterId) {
             || json.contains(DATA_KEY_MEMBER)
             || (is(change, ChangeKind.VERSION_ATTRIBUTES_SET)
                 && json.contains(IMPORTED_ETAG_MEMBER))
-        ? JournalDigestCipher.encrypt(keys, purpose("change", change.seq()), json)
+        ? JsonDigestCipher.encrypt(keys, purpose("change", change.seq()), json)
         : json;
   }
 
@@ -67,7 +68,7 @@ public record JournalCipher(KeyRing keys, String clusterId) {
     var purpose = purpose("change", change.seq());
     return is(change, ChangeKind.ROW_CHANGED)
         ? decrypt(purpose, change.bodyJson())
-        : JournalDigestCipher.decrypt(keys, purpose, change.bodyJson());
+        : JsonDigestCipher.decrypt(keys, purpose, change.bodyJson());
   }
 
   private String encryptRow(String purpose, SnapshotRow row) {
@@ -76,24 +77,24 @@ public record JournalCipher(KeyRing keys, String clusterId) {
       return encrypt(purpose, json);
     }
     return row.maybeEncrypted() || row.table().equals("part") || json.contains(DATA_KEY_MEMBER)
-        ? JournalDigestCipher.encrypt(keys, purpose, json)
+        ? JsonDigestCipher.encrypt(keys, purpose, json)
         : json;
   }
 
   private String decryptRow(String purpose, SnapshotRow row) {
     return row.table().equals(CatalogJournalContract.JOURNALED_ROW_TABLE)
         ? decrypt(purpose, row.rowJson())
-        : JournalDigestCipher.decrypt(keys, purpose, row.rowJson());
+        : JsonDigestCipher.decrypt(keys, purpose, row.rowJson());
   }
 
   /// Decrypts the digests in the body of a change. Other entries are returned as they are.
   public String revealChangeDigests(long seq, String json) {
-    return JournalDigestCipher.decrypt(keys, purpose("change", seq), json);
+    return JsonDigestCipher.decrypt(keys, purpose("change", seq), json);
   }
 
   /// The same for a row of a snapshot.
   public String revealRowDigests(long snapshotSeq, String json) {
-    return JournalDigestCipher.decrypt(keys, purpose("snapshot", snapshotSeq), json);
+    return JsonDigestCipher.decrypt(keys, purpose("snapshot", snapshotSeq), json);
   }
 
   private static boolean is(Change change, ChangeKind kind) {

@@ -15,9 +15,11 @@ import io.kintsugi.e2e.support.NodeDatabase;
 import io.kintsugi.e2e.support.NodeLogs;
 import io.kintsugi.e2e.support.NodeS3Client;
 import io.kintsugi.e2e.support.NodeShardFiles;
+import io.kintsugi.e2e.support.RotationClient;
 import io.kintsugi.e2e.support.RunningNode;
 import io.kintsugi.e2e.support.StoredText;
 import io.kintsugi.testing.BlockForgery;
+import io.kintsugi.tool.cli.CliResult;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -544,6 +546,28 @@ class EncryptionIT {
     assertThat(String.join("\n", node.outputLines())).doesNotContain(forbidden);
   }
 
+  @Test
+  void databaseHasNoDigestOfAnEncryptedObject() throws Exception {
+    try (var workload = new DigestWorkload(node, "digests")) {
+      workload.write();
+      var responses = workload.read();
+      workload.assertDigestsAreIn(responses);
+      assertThat(workload.findInDump()).isEmpty();
+      workload.assertEventsArrive();
+
+      var rotation = new RotationClient(node);
+      assertThat(rotation.confirm(rotation.rotate(data.resolve("new.key"))).code()).isZero();
+      assertThat(workload.read()).isEqualTo(responses);
+
+      var env = Map.of("KINTSUGI_URL", node.httpUrl());
+      var rebuild = CliResult.run(env, "rebuild-catalog", "--from-empty");
+      assertThat(rebuild.code()).as("%s", rebuild).isZero();
+      assertThat(workload.read()).isEqualTo(responses);
+      assertThat(workload.findInDump()).isEmpty();
+      assertThat(workload.findInFiles(".")).isEmpty();
+    }
+  }
+
   private static String readJournal() throws Exception {
     var text = new StringBuilder();
     for (int disk = 1; Files.isDirectory(data.resolve("origins/disk-" + disk)); disk++) {
@@ -983,12 +1007,11 @@ class EncryptionIT {
     }
   }
 
-  private static Consumer<AwsRequestOverrideConfiguration.Builder> with(
-      Map<String, String> headers) {
+  static Consumer<AwsRequestOverrideConfiguration.Builder> with(Map<String, String> headers) {
     return request -> headers.forEach(request::putHeader);
   }
 
-  private static Consumer<AwsRequestOverrideConfiguration.Builder> withSource(
+  static Consumer<AwsRequestOverrideConfiguration.Builder> withSource(
       Mode source, Map<String, String> headers) {
     return with(asSource(source.read)).andThen(with(headers));
   }

@@ -309,6 +309,7 @@ record CrashCase(Workload workload, CrashPoint point, int hit, boolean losesCata
         CrashPoint.MARKER_REPLACED,
         CrashPoint.UPGRADE_MIGRATING,
         CrashPoint.UPGRADE_STAMPING,
+        CrashPoint.DIGESTS_REWRITTEN,
         CrashPoint.SITE_FEED_STORED,
         CrashPoint.SITE_KEY_COPIED,
         CrashPoint.SITE_PROMOTING,

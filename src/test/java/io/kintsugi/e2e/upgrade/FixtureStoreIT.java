@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.e2e.support.NodeDatabase;
 import io.kintsugi.e2e.support.NodeLogs;
 import io.kintsugi.e2e.support.NodeS3Client;
 import io.kintsugi.e2e.support.RunningNode;
@@ -138,6 +139,12 @@ class FixtureStoreIT {
       assertPolicyDecides(node, contents);
       if (archive.endsWith("1.0.0-rc.3.zip")) {
         assertDigestsDisappear(store, node, client, digests);
+        new NodeDatabase(data).execute("CHECKPOINT");
+        await()
+            .atMost(Duration.ofMinutes(1))
+            .ignoreExceptions()
+            .untilAsserted(
+                () -> assertThat(digests.findIn(List.of(data.resolve("postgres")))).isEmpty());
       }
       for (var retained : contents.retainedOrNone()) {
         var version = retained.version();

@@ -2,6 +2,7 @@ package io.kintsugi.metadata.catalog;
 
 import io.kintsugi.common.sql.PgConnectionConfig;
 import io.kintsugi.common.sql.TestPostgres;
+import io.kintsugi.common.verticle.ProcessKeyRings;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
@@ -27,6 +28,8 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.WriteId;
 import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
@@ -34,6 +37,7 @@ import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
@@ -61,6 +65,13 @@ public final class CatalogFixture implements AutoCloseable {
 
   /// Tests do not renew their sessions.
   private static final long LEASE_MILLIS = 3_600_000;
+
+  /// Only names the keys, which are the same for all fixtures.
+  private static final Path KEY_FILE = Path.of("catalog-fixture.key");
+
+  static {
+    ProcessKeyRings.register(KEY_FILE, KeyRing.of(ClusterKey.parse("7c".repeat(32))));
+  }
 
   public final Vertx vertx = Vertx.vertx();
   public final PgConnectionConfig address;
@@ -107,6 +118,7 @@ public final class CatalogFixture implements AutoCloseable {
     var settings =
         new CatalogVerticle.Settings(
             verticleAddress,
+            KEY_FILE,
             /* embedded= */ false,
             /* damage= */ null,
             /* journal= */ false,

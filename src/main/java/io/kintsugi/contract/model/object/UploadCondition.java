@@ -21,6 +21,14 @@ public enum UploadCondition {
     ifNoneMatch = prefix + "if-none-match";
   }
 
+  public String ifMatchAttribute() {
+    return ifMatch;
+  }
+
+  public String ifNoneMatchAttribute() {
+    return ifNoneMatch;
+  }
+
   public ObjectInfo addTo(ObjectInfo upload, WritePrecondition condition) {
     var attributes = new HashMap<>(upload.attributes());
     attributes.compute(ifMatch, (_, _) -> condition.ifMatch());

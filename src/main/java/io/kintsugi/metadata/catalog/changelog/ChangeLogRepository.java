@@ -25,6 +25,7 @@ import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.metadata.catalog.db.CatalogRollbackDetector;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SynchronousReplication;
+import io.kintsugi.metadata.catalog.digest.DigestDocuments;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -183,7 +184,11 @@ public final class ChangeLogRepository {
       }
       bytes += body.length();
       changes.add(
-          new Change(row.getLong(0), row.getString(1), row.getOffsetDateTime(2).toInstant(), body));
+          new Change(
+              row.getLong(0),
+              row.getString(1),
+              row.getOffsetDateTime(2).toInstant(),
+              DigestDocuments.revealChange(body)));
     }
     return new ChangePage(changes, false);
   }

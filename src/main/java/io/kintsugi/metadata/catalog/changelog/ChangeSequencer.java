@@ -12,8 +12,11 @@ import io.kintsugi.contract.model.bucket.BucketUsage;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.changelog.ChangeKind;
+import io.kintsugi.core.changelog.ObjectChanges.PartCommitted;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
+import io.kintsugi.metadata.catalog.digest.DigestColumns;
+import io.kintsugi.metadata.catalog.digest.DigestDocuments;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import io.vertx.sqlclient.SqlConnection;
@@ -110,7 +113,17 @@ public final class ChangeSequencer {
   /// Adds a change and returns its 1-based position. Versions added or deleted next get its
   /// sequence number.
   public int addChange(ChangeKind kind, Record body) {
-    changes.add(kind.storedName(), JsonCodec.encodeToString(kind.bodyType().cast(body)));
+    return addChange(kind, body, false);
+  }
+
+  /// Adds the change for a part, which does not show whether its upload is encrypted.
+  public void addPart(PartCommitted part, boolean encrypted) {
+    addChange(ChangeKind.PART_COMMITTED, part, encrypted);
+  }
+
+  private int addChange(ChangeKind kind, Record body, boolean encryptedPart) {
+    var json = JsonCodec.encodeToString(kind.bodyType().cast(body));
+    changes.add(kind.storedName(), DigestDocuments.hideChange(json, encryptedPart));
     return changes.size();
   }
 
@@ -129,15 +142,16 @@ public final class ChangeSequencer {
     } else {
       usage.add(newVersion.bucketId(), newVersion.usage());
     }
+    var maps = DigestColumns.ofVersion(info, newVersion.versionId(), dataId);
     newVersions.add(
         newVersion.versionId(),
         newVersion.bucketId(),
         newVersion.key(),
         info.sizeBytes(),
-        info.etag(),
+        DigestColumns.etag(info, newVersion.versionId()),
         info.contentType(),
-        toSortedJson(info.headers()),
-        toSortedJson(info.metadata()),
+        maps.headers(),
+        maps.metadata(),
         info.created().atOffset(ZoneOffset.UTC),
         newVersion.segments(),
         newVersion.partSizes().stream()
@@ -146,7 +160,7 @@ public final class ChangeSequencer {
         newVersion.marker(),
         newVersion.nullVersion(),
         changes.size(),
-        toSortedJson(info.attributes()),
+        maps.attributes(),
         dataId);
   }
 

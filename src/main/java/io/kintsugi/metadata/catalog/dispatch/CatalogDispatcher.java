@@ -51,6 +51,7 @@ public record CatalogDispatcher(
           RetentionContract.EXPIRE_ABANDONED_PAGE.address(),
           BucketRestoreContract.RESTORE_PAGE.address(),
           KeyRingContract.LIST_DATA_KEYS.address(),
+          KeyRingContract.REWRITE_DIGESTS.address(),
           KeyRingContract.ENQUEUE_REWRITES.address());
 
   public <Q extends Record, A extends Record> void handle(

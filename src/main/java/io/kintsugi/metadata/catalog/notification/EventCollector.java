@@ -147,7 +147,7 @@ public final class EventCollector {
                             ? recordGap(tx, cursor)
                             : Future.succeededFuture(),
                         Database.run(tx, "UPDATE notification_cursor SET seq = $1", next),
-                        router.route(tx, read.page().events()))
+                        router.route(tx, read.page().events(), read.withDigests()))
                     .map(next);
               });
         });

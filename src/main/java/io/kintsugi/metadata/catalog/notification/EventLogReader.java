@@ -11,12 +11,15 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SynchronousReplication;
+import io.kintsugi.metadata.catalog.digest.DigestDocuments;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 
 /// Reads bucket events from the change log, which holds only committed changes, in commit order.
 final class EventLogReader {
@@ -37,7 +40,9 @@ final class EventLogReader {
   private EventLogReader() {}
 
   /// A page that follows a gap if `firstSeq` is not the one that was asked for.
-  record LogPage(long firstSeq, EventPage page) {}
+  ///
+  /// @param withDigests the sequence numbers of the events that must not be stored in the clear
+  record LogPage(long firstSeq, EventPage page, Set<Long> withDigests) {}
 
   /// Reads in a transaction, whose results must not leave the database before they are replicated.
   static Future<LogPage> read(RuntimeEnvironment env, SqlConnection tx, long afterSeq) {
@@ -72,6 +77,7 @@ final class EventLogReader {
 
   private static LogPage toPage(long afterSeq, RowSet<Row> rows) {
     var events = new ArrayList<BucketEvent>();
+    var withDigests = new HashSet<Long>();
     long lastSeq = afterSeq;
     for (var row : rows) {
       lastSeq = row.getLong(0);
@@ -83,12 +89,16 @@ final class EventLogReader {
                   lastSeq,
                   ChangeKind.of(row.getString(1)),
                   row.getOffsetDateTime(2).toInstant(),
-                  body);
+                  DigestDocuments.revealChange(body));
       if (event != null) {
         events.add(event);
+        if (DigestDocuments.hasDigests(body)) {
+          withDigests.add(lastSeq);
+        }
       }
     }
     long firstSeq = rows.size() == 0 ? afterSeq + 1 : rows.iterator().next().getLong(0);
-    return new LogPage(firstSeq, new EventPage(events, lastSeq, rows.size() == PAGE_SIZE));
+    return new LogPage(
+        firstSeq, new EventPage(events, lastSeq, rows.size() == PAGE_SIZE), withDigests);
   }
 }

@@ -14,6 +14,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlRows;
+import io.kintsugi.metadata.catalog.digest.DigestDocuments;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.SqlConnection;
@@ -21,6 +22,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Collectors;
 
 /// Matches events against the rules of their buckets, and queues them for the targets.
@@ -86,7 +88,7 @@ final class EventRouter {
   }
 
   /// The caller holds [EventCollector#lock].
-  Future<?> route(SqlConnection tx, List<BucketEvent> events) {
+  Future<?> route(SqlConnection tx, List<BucketEvent> events, Set<Long> withDigests) {
     if (events.isEmpty()) {
       return Future.succeededFuture();
     }
@@ -96,10 +98,15 @@ final class EventRouter {
             SequentialFutures.forEach(
                 rows.stream().toList(),
                 set ->
-                    routeBucket(tx, set, requireNonNull(byBucket.get(set.getString("bucket"))))));
+                    routeBucket(
+                        tx,
+                        set,
+                        requireNonNull(byBucket.get(set.getString("bucket"))),
+                        withDigests)));
   }
 
-  private Future<?> routeBucket(SqlConnection tx, Row ruleSet, List<BucketEvent> events) {
+  private Future<?> routeBucket(
+      SqlConnection tx, Row ruleSet, List<BucketEvent> events, Set<Long> withDigests) {
     var bucket = ruleSet.getString("bucket");
     var tenant = ruleSet.getString("tenant");
     return findRoutes(tx, bucket, ruleSet.getString("version"))
@@ -110,7 +117,7 @@ final class EventRouter {
                 target ->
                     SequentialFutures.forEach(
                         SequentialFutures.partition(target.getValue(), PAGE_EVENTS),
-                        batch -> enqueue(tx, target.getKey(), tenant, batch))))
+                        batch -> enqueue(tx, target.getKey(), tenant, batch, withDigests))))
         .compose(_ ->
             events.stream().anyMatch(event -> event.type() == BucketEventType.BUCKET_REMOVED)
                 ? Future.all(
@@ -156,15 +163,25 @@ final class EventRouter {
     return selected;
   }
 
+  private static String encode(List<QueuedEvent> events, Set<Long> withDigests) {
+    var json = JsonCodec.encodeToString(new EventBatch(events));
+    return events.stream().anyMatch(queued -> withDigests.contains(queued.event().seq()))
+        ? DigestDocuments.hideEvents(json)
+        : json;
+  }
+
   private Future<?> enqueue(
-      SqlConnection tx, String target, String tenant, List<QueuedEvent> events) {
+      SqlConnection tx,
+      String target,
+      String tenant,
+      List<QueuedEvent> events,
+      Set<Long> withDigests) {
     return Database.run(tx, ROOM, target, tenant)
         .compose(rows -> {
           int kept = Math.clamp(rows.iterator().next().getLong(0), 0, events.size());
           long lastSeq = kept == 0 ? 0 : events.get(kept - 1).event().seq();
           int dropped = events.size() - kept;
-          return env.compute(
-                  () -> JsonCodec.encodeToString(new EventBatch(events.subList(0, kept))))
+          return env.compute(() -> encode(events.subList(0, kept), withDigests))
               .compose(batch ->
                   Database.run(tx, ENQUEUE, target, kept, batch, dropped, lastSeq, tenant));
         });

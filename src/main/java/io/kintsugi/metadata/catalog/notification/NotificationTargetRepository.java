@@ -18,6 +18,7 @@ import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.db.SynchronousReplication;
+import io.kintsugi.metadata.catalog.digest.DigestDocuments;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import java.util.ArrayList;
@@ -232,8 +233,8 @@ final class NotificationTargetRepository {
             target = target == null ? toTarget(row) : target;
             tenant = row.getString("tenant");
             lastSeq = row.getLong("last_seq");
-            events.addAll(
-                JsonCodec.decode(row.getString("events"), EventRouter.EventBatch.class).events());
+            var batch = DigestDocuments.revealEvents(row.getString("events"));
+            events.addAll(JsonCodec.decode(batch, EventRouter.EventBatch.class).events());
           }
           return new BacklogPage(target, tenant, events, lastSeq);
         });

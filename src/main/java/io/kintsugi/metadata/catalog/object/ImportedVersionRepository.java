@@ -21,6 +21,7 @@ import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
+import io.kintsugi.metadata.catalog.digest.DigestColumns;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
 import io.vertx.core.Future;
@@ -109,7 +110,8 @@ final class ImportedVersionRepository {
         row.getLong("size_bytes"),
         row.getBoolean("marker")
             ? null
-            : attributes.getOrDefault(ImportAttributes.ETAG, row.getString("etag")),
+            : attributes.getOrDefault(
+                ImportAttributes.ETAG, DigestColumns.reveal(row.getString("etag"))),
         row.getOffsetDateTime("created").toInstant().truncatedTo(ChronoUnit.MILLIS),
         attributes.get(ImportAttributes.ID),
         attributes.get(ImportAttributes.SOURCE),

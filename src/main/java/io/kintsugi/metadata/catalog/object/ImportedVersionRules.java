@@ -39,8 +39,7 @@ public final class ImportedVersionRules {
     var expectedEtag = attributes.get(ImportAttributes.EXPECTED_ETAG);
     if (expectedEtag != null && !expectedEtag.equals(info.etag())) {
       return KintsugiException.invalid(
-          "The received data has the ETag " + info.etag() + " instead of " + expectedEtag,
-          FailureReason.CHECKSUM_MISMATCH);
+          "The received data does not match its ETag", FailureReason.CHECKSUM_MISMATCH);
     }
     var headId = head == null ? null : SqlIds.hex(head.versionId());
     if (!Objects.equals(headId, attributes.get(ImportAttributes.PREDECESSOR))) {

@@ -26,6 +26,7 @@ import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
+import io.kintsugi.metadata.catalog.digest.DigestRewriter;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -37,8 +38,8 @@ import java.util.Map;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Stores the key ring, and finds what its earlier generations protect. The catalog has no key, so
-/// the caller rewraps what it finds.
+/// Stores the key ring, and finds what its earlier generations protect. The caller rewraps the
+/// secrets and data keys that it finds.
 public final class KeyRepository {
   private static final int PAGE_ROWS = 2_000;
 
@@ -129,6 +130,8 @@ public final class KeyRepository {
     dispatcher.handle(KeyRingContract.REPLACE_SECRETS, JOURNAL_SYNC, keys::replaceSecrets);
     dispatcher.handle(KeyRingContract.LIST_DATA_KEYS, CHECK_FENCE, keys::listDataKeys);
     dispatcher.handle(KeyRingContract.SAVE_DATA_KEYS, JOURNAL_SYNC, keys::saveDataKeys);
+    var digests = new DigestRewriter(db, dispatcher.env());
+    dispatcher.handle(KeyRingContract.REWRITE_DIGESTS, CHECK_FENCE, digests::rewritePage);
     dispatcher.handle(KeyRingContract.ENQUEUE_REWRITES, CHECK_FENCE, keys::enqueueRewrites);
   }
 

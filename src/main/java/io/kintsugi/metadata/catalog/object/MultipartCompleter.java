@@ -27,6 +27,7 @@ import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
+import io.kintsugi.metadata.catalog.digest.DigestColumns;
 import io.kintsugi.metadata.catalog.object.MultipartPartValidator.StoredPart;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
 import io.vertx.core.Future;
@@ -51,7 +52,7 @@ public final class MultipartCompleter {
           + " WHERE upload_id = $1 AND number = ANY($2::int[])";
 
   /// Marks upload `$1` as completed with version `$2`, part list `$3` and part checksums `$4`.
-  public static final String MARK_COMPLETED =
+  private static final String MARK_COMPLETED =
       "UPDATE upload SET state = 'completed', version_id = $2, part_list = $3, part_checksums = $4"
           + " WHERE upload_id = $1";
 
@@ -164,7 +165,7 @@ public final class MultipartCompleter {
   private static Future<CommitResult> findPreviousResult(
       SqlConnection tx, CompleteUpload request, Row upload) {
     if (!MultipartPartValidator.formatPartList(request.parts())
-        .equals(upload.getString("part_list"))) {
+        .equals(DigestColumns.revealOrNull(upload.getString("part_list")))) {
       throw MultipartUploadRepository.uploadNotFound(request.uploadId());
     }
     var versionId = upload.getUUID("version_id");
@@ -190,9 +191,9 @@ public final class MultipartCompleter {
               row.getInteger("number"),
               row.getUUID("part_id"),
               row.getLong("size_bytes"),
-              row.getString("etag"),
+              DigestColumns.reveal(row.getString("etag")),
               row.getInteger("segments"),
-              BodyChecksum.decode(row.getString("checksum")));
+              BodyChecksum.decode(DigestColumns.revealOrNull(row.getString("checksum"))));
       storedParts.put(part.number(), part);
     }
     return storedParts;
@@ -271,15 +272,13 @@ public final class MultipartCompleter {
     var reassigned = Database.run(tx, REASSIGN_SEGMENTS, partPositions.values(versionId));
     var removed = MultipartUploadRepository.removeParts(tx, sequencer, locked.uploadId());
     var marked =
-        Database.run(
+        markCompleted(
             tx,
-            MARK_COMPLETED,
             locked.uploadId(),
             versionId,
-            MultipartPartValidator.formatPartList(locked.request().parts()),
-            checksumsToKeep(
-                newVersion.info(),
-                parts.stream().map(part -> BodyChecksum.encode(part.checksum()))));
+            newVersion.info(),
+            locked.request().parts(),
+            parts.stream().map(part -> BodyChecksum.encode(part.checksum())));
     return Future.all(reassigned, removed, marked)
         .compose(_ -> {
           var unused = new ArrayList<>(removed.result());
@@ -295,12 +294,26 @@ public final class MultipartCompleter {
                 locked.bucket().versioning().publicId(versionId, transition.nullVersion())));
   }
 
-  /// Returns the value of `upload.part_checksums`, which only an object with a checksum has.
-  public static String @Nullable [] checksumsToKeep(
-      ObjectInfo info, Stream<@Nullable String> encoded) {
-    return ObjectChecksum.fromHeaders(info.headers()) == null
-        ? null
-        : encoded.toArray(String[]::new);
+  /// Only an object with a checksum keeps the encoded checksums of its parts.
+  public static Future<?> markCompleted(
+      SqlConnection tx,
+      UUID uploadId,
+      UUID versionId,
+      ObjectInfo info,
+      List<PartRef> parts,
+      Stream<@Nullable String> checksums) {
+    boolean encrypted = EncryptionMetadata.isEncrypted(info.headers());
+    return Database.run(
+        tx,
+        MARK_COMPLETED,
+        uploadId,
+        versionId,
+        DigestColumns.text(MultipartPartValidator.formatPartList(parts), encrypted, uploadId),
+        ObjectChecksum.fromHeaders(info.headers()) == null
+            ? null
+            : checksums
+                .map(checksum -> DigestColumns.text(checksum, encrypted, uploadId))
+                .toArray(String[]::new));
   }
 
   private static UnnestParameters partPositions(List<StoredPart> parts, ObjectInfo info) {

@@ -40,6 +40,7 @@ import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.db.TransactionConflictException;
+import io.kintsugi.metadata.catalog.digest.DigestColumns;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -153,7 +154,9 @@ public final class MultipartUploadRepository {
   private static String shortValuesOf(String column) {
     return "(SELECT coalesce(jsonb_object_agg(e.key, e.value), '{}') FROM jsonb_each_text(u."
         + column
-        + ") e WHERE octet_length(e.value) < 300) AS "
+        + ") e WHERE octet_length(e.value) < 300 AND e.key <> '"
+        + EncryptionMetadata.DIGESTS_MEMBER
+        + "') AS "
         + column;
   }
 
@@ -165,6 +168,7 @@ public final class MultipartUploadRepository {
     boolean replicated = SiteWriteFence.isReplicated(info.attributes());
     var random = replicated ? UNGUESSABLE : env.random();
     var id = new UUID(env.clock().millis() << 16 | random.nextInt(0x10000), random.nextLong());
+    var maps = DigestColumns.ofUpload(info, id);
     return db.withGenericPlans()
         .inTransaction(tx -> {
           var sequencer = new ChangeSequencer();
@@ -182,9 +186,9 @@ public final class MultipartUploadRepository {
                             bucket.id(),
                             request.key(),
                             info.contentType(),
-                            ChangeSequencer.toSortedJson(info.headers()),
-                            ChangeSequencer.toSortedJson(info.metadata()),
-                            ChangeSequencer.toSortedJson(info.attributes()))
+                            maps.headers(),
+                            maps.metadata(),
+                            maps.attributes())
                         .onSuccess(rows -> {
                           if (rows.rowCount() > 0) {
                             sequencer.addUsage(
@@ -227,7 +231,7 @@ public final class MultipartUploadRepository {
             new UploadLocation(
                 row.getString(0),
                 request.key(),
-                row.getString(1),
+                DigestColumns.revealOrNull(row.getString(1)),
                 row.getString(2) == null
                     ? null
                     : new CopiedEntry(row.getString(2), row.getString(3))));
@@ -260,7 +264,10 @@ public final class MultipartUploadRepository {
         .map(rows ->
             new PartChecksums(
                 SqlRows.map(
-                    rows, row -> Objects.requireNonNull(BodyChecksum.decode(row.getString(0))))));
+                    rows,
+                    row ->
+                        Objects.requireNonNull(
+                            BodyChecksum.decode(DigestColumns.reveal(row.getString(0)))))));
   }
 
   private static PartPage toPartPage(Upload upload, RowSet<Row> rows, int max) {
@@ -380,11 +387,12 @@ public final class MultipartUploadRepository {
     missed.add(bucketId, request.segments());
     var sequencer = new ChangeSequencer();
     var replaced = deletePreviousPart(tx, sequencer, uploadId, request.number());
-    var inserted = insertPart(tx, request, uploadId, partId);
+    boolean encrypted = upload.getJsonObject("headers").containsKey(EncryptionMetadata.KEY_HEADER);
+    var inserted = insertPart(tx, request, uploadId, partId, encrypted);
     return Future.all(replaced, inserted, segments.insert(tx), missed.insert(tx))
         .compose(_ -> DeadSegmentMarker.releaseParts(tx, replaced.result()))
         .compose(_ -> {
-          sequencer.addChange(ChangeKind.PART_COMMITTED, StoredObjectMapper.toStored(request));
+          sequencer.addPart(StoredObjectMapper.toStored(request), encrypted);
           sequencer.addUsage(
               bucketId,
               BucketUsage.ofPart(request.sizeBytes()).withExtraEntries(extraEntriesOf(upload)));
@@ -406,7 +414,7 @@ public final class MultipartUploadRepository {
 
   /// Retries the transaction if a concurrent writer inserted the part first.
   private static Future<Part> insertPart(
-      SqlConnection tx, CommitPart request, UUID uploadId, UUID partId) {
+      SqlConnection tx, CommitPart request, UUID uploadId, UUID partId, boolean encrypted) {
     return Database.run(
             tx,
             "INSERT INTO part (upload_id, number, part_id, size_bytes, etag, segments, checksum)"
@@ -416,9 +424,9 @@ public final class MultipartUploadRepository {
             request.number(),
             partId,
             request.sizeBytes(),
-            request.etag(),
+            DigestColumns.text(request.etag(), encrypted, uploadId),
             request.segments().size(),
-            BodyChecksum.encode(request.checksum()))
+            DigestColumns.text(BodyChecksum.encode(request.checksum()), encrypted, uploadId))
         .map(rows -> {
           if (rows.size() == 0) {
             throw new TransactionConflictException();
@@ -598,8 +606,9 @@ public final class MultipartUploadRepository {
     return new Part(
         row.getInteger("number"),
         row.getLong("size_bytes"),
-        row.getString("etag"),
+        DigestColumns.reveal(row.getString("etag")),
         row.getOffsetDateTime("created").toInstant(),
-        BodyChecksum.checksumOf(BodyChecksum.decode(row.getString("checksum"))));
+        BodyChecksum.checksumOf(
+            BodyChecksum.decode(DigestColumns.revealOrNull(row.getString("checksum")))));
   }
 }

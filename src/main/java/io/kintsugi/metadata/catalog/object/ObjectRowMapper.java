@@ -20,6 +20,7 @@ import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
+import io.kintsugi.metadata.catalog.digest.DigestColumns;
 import io.kintsugi.metadata.catalog.object.CommitDecision.VersionRef;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
@@ -193,7 +194,7 @@ public final class ObjectRowMapper {
   public static VersionRef toVersionRef(Row row) {
     return new VersionRef(
         row.getUUID("version_id"),
-        row.getBoolean("marker") ? null : row.getString("etag"),
+        row.getBoolean("marker") ? null : DigestColumns.reveal(row.getString("etag")),
         row.getBoolean("null_version"),
         row.getLong("size_bytes"),
         row.getOffsetDateTime("created").toInstant());
@@ -284,7 +285,7 @@ public final class ObjectRowMapper {
         newVersion.key(),
         newVersion.versionId(),
         info.sizeBytes(),
-        info.etag(),
+        DigestColumns.etag(info, newVersion.versionId()),
         truncateToMicros(info).created().atOffset(ZoneOffset.UTC),
         newVersion.marker(),
         newVersion.nullVersion());
@@ -309,7 +310,7 @@ public final class ObjectRowMapper {
   static ObjectInfo toObjectInfo(Row row) {
     return new ObjectInfo(
         row.getLong("size_bytes"),
-        row.getString("etag"),
+        DigestColumns.reveal(row.getString("etag")),
         row.getString("content_type"),
         toStringMap(row.getJsonObject("headers")),
         toStringMap(row.getJsonObject("metadata")),
@@ -318,8 +319,6 @@ public final class ObjectRowMapper {
   }
 
   public static Map<String, String> toStringMap(JsonObject json) {
-    var map = new HashMap<String, String>();
-    json.forEach(entry -> map.put(entry.getKey(), String.valueOf(entry.getValue())));
-    return map;
+    return DigestColumns.reveal(json);
   }
 }

@@ -19,6 +19,7 @@ import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
+import io.kintsugi.metadata.catalog.digest.DigestColumns;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -142,7 +143,7 @@ final class SiteHistoryQuery {
         VersioningMode.formatId(
             row.getUUID("version_id"), row.getBoolean("null_version"), importedId),
         row.getLong("size_bytes"),
-        row.getBoolean("marker") ? null : row.getString("etag"),
+        row.getBoolean("marker") ? null : DigestColumns.reveal(row.getString("etag")),
         row.getOffsetDateTime("created").toInstant().truncatedTo(ChronoUnit.MILLIS),
         VersionAttributes.select(attributes, COPIED_ATTRIBUTES),
         row.getBoolean("customer_key"));

@@ -18,6 +18,7 @@ import io.kintsugi.metadata.catalog.cluster.TrustedTime;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.TransactionConflictException;
+import io.kintsugi.metadata.catalog.digest.DigestColumns;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
 import io.vertx.core.Future;
@@ -36,10 +37,13 @@ public final class VersionAttributeUpdater {
   private static final String UPDATE =
       """
       UPDATE version v SET attributes = $2::text::jsonb,
-             initial_attribute_bytes = coalesce(initial_attribute_bytes, octet_length(attributes::text))
+             initial_attribute_bytes = coalesce(initial_attribute_bytes, %s)
        WHERE version_id = $1 RETURNING %s - (SELECT %s FROM version o WHERE version_id = $1)
       """
-          .formatted(MetadataEntries.ofVersionRow("v"), MetadataEntries.ofVersionRow("o"));
+          .formatted(
+              MetadataEntries.mapBytesSql("attributes"),
+              MetadataEntries.ofVersionRow("v"),
+              MetadataEntries.ofVersionRow("o"));
 
   private final Database db;
   private final RetentionCap retentionCap;
@@ -150,10 +154,7 @@ public final class VersionAttributeUpdater {
   }
 
   public static Future<RowSet<Row>> apply(SqlConnection tx, AttributesSet change) {
-    return Database.run(
-        tx,
-        UPDATE,
-        SqlIds.uuid(change.versionId()),
-        ChangeSequencer.toSortedJson(change.attributes()));
+    var id = SqlIds.uuid(change.versionId());
+    return Database.run(tx, UPDATE, id, DigestColumns.attributes(change.attributes(), id));
   }
 }

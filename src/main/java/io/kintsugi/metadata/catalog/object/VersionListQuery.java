@@ -10,6 +10,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.digest.DigestColumns;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -228,7 +229,7 @@ public final class VersionListQuery {
         row.getBoolean("latest"),
         row.getBoolean("marker"),
         row.getLong("size_bytes"),
-        row.getString("etag"),
+        DigestColumns.reveal(row.getString("etag")),
         row.getOffsetDateTime("created").toInstant(),
         row.getString("storage_class"),
         row.getString("owner"));

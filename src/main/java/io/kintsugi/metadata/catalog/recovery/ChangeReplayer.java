@@ -4,6 +4,7 @@ import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.LONG;
 import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TEXT;
 import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TIME;
 
+import io.kintsugi.common.journal.StoredObjectMapper;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
@@ -17,6 +18,7 @@ import io.kintsugi.core.changelog.BucketChanges.StoredQuota;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.AttributesSet;
 import io.kintsugi.core.changelog.ObjectChanges.DataKeysRewrapped;
+import io.kintsugi.core.changelog.ObjectChanges.PartCommitted;
 import io.kintsugi.core.changelog.ObjectChanges.UploadAborted;
 import io.kintsugi.core.changelog.ObjectChanges.UploadCompleted;
 import io.kintsugi.core.changelog.ObjectChanges.UploadCreated;
@@ -41,6 +43,9 @@ import io.kintsugi.metadata.catalog.changelog.JournaledTables;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
+import io.kintsugi.metadata.catalog.digest.DigestColumns;
+import io.kintsugi.metadata.catalog.digest.DigestDocuments;
+import io.kintsugi.metadata.catalog.digest.DigestRows;
 import io.kintsugi.metadata.catalog.heal.ExcessReplicaRepository;
 import io.kintsugi.metadata.catalog.heal.RestripeRepository;
 import io.kintsugi.metadata.catalog.heal.ShardLocationUpdater;
@@ -62,9 +67,12 @@ import java.time.Instant;
 import java.time.OffsetDateTime;
 import java.time.ZoneOffset;
 import java.util.ArrayDeque;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Objects;
 import java.util.Queue;
+import java.util.Set;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Replays journaled changes in order within one transaction, reproducing the original rows
@@ -136,9 +144,27 @@ public final class ChangeReplayer {
   }
 
   private Future<?> appendToLog(List<Change> changes, boolean dataWritten) {
+    var uploadsBySeq = new HashMap<Long, UUID>();
+    for (var change : changes) {
+      if (ChangeKind.of(change.kind()) == ChangeKind.PART_COMMITTED) {
+        uploadsBySeq.put(change.seq(), SqlIds.uuid(decode(change, PartCommitted.class).uploadId()));
+      }
+    }
+    return DigestRows.findEncryptedUploads(tx, uploadsBySeq.values().stream())
+        .compose(encrypted -> {
+          uploadsBySeq.values().removeIf(encrypted.negate());
+          return appendToLog(changes, uploadsBySeq.keySet(), dataWritten);
+        });
+  }
+
+  private Future<?> appendToLog(
+      List<Change> changes, Set<Long> encryptedParts, boolean dataWritten) {
     var params = new UnnestParameters(LONG, TEXT, TEXT, TIME);
-    changes.forEach(
-        change -> params.add(change.seq(), change.kind(), change.bodyJson(), timeOf(change)));
+    for (var change : changes) {
+      var body =
+          DigestDocuments.hideChange(change.bodyJson(), encryptedParts.contains(change.seq()));
+      params.add(change.seq(), change.kind(), body, timeOf(change));
+    }
     return Database.run(
             tx,
             "INSERT INTO change (seq, kind, body, at) SELECT s, k, b::json, t FROM unnest("
@@ -275,19 +301,21 @@ public final class ChangeReplayer {
   }
 
   private Future<?> createUpload(UploadCreated upload) {
+    var id = SqlIds.uuid(upload.uploadId());
+    var maps = DigestColumns.ofUpload(StoredObjectMapper.fromStored(upload.info()), id);
     return run(
         "INSERT INTO upload (upload_id, bucket_id, key, content_type, headers, metadata, created,"
             + " attributes)"
             + " SELECT $1, bucket_id, $3, $4, $5::text::jsonb, $6::text::jsonb, $7, $8::text::jsonb"
             + " FROM bucket WHERE name = $2",
-        SqlIds.uuid(upload.uploadId()),
+        id,
         upload.bucket(),
         upload.key(),
         upload.info().contentType(),
-        ChangeSequencer.toSortedJson(upload.info().headers()),
-        ChangeSequencer.toSortedJson(upload.info().metadata()),
+        maps.headers(),
+        maps.metadata(),
         upload.created().atOffset(ZoneOffset.UTC),
-        ChangeSequencer.toSortedJson(upload.info().attributes()));
+        maps.attributes());
   }
 
   private Future<?> saveOrigin(Change change, OriginSaved origin) {

@@ -24,6 +24,8 @@ import io.kintsugi.core.changelog.ObjectChanges.VersionUndoable;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
+import io.kintsugi.metadata.catalog.digest.DigestColumns;
+import io.kintsugi.metadata.catalog.digest.DigestRows;
 import io.kintsugi.metadata.catalog.object.SegmentRowMapper;
 import io.kintsugi.metadata.catalog.object.UndoableVersions;
 import io.kintsugi.metadata.catalog.object.WriteSessionRepository;
@@ -39,6 +41,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Predicate;
 
 /// Consecutive changes that are replayed with a constant number of statements. They concern
 /// distinct keys, parts and sessions, so their order does not matter.
@@ -74,6 +77,8 @@ final class ReplayBatch {
             closed = coalesce(write_session.closed, excluded.closed)
       """;
 
+  private record AddedPart(UUID uploadId, UUID partId, OffsetDateTime at, PartCommitted body) {}
+
   private record SessionState(long lowWatermark, boolean closed, OffsetDateTime at) {}
 
   private final Set<List<Object>> subjects = new HashSet<>();
@@ -81,8 +86,7 @@ final class ReplayBatch {
   private final VersionReplayer versions = new VersionReplayer();
   private final VersionDeletionReplayer deletions = new VersionDeletionReplayer();
   private final SegmentRowMapper segments = new SegmentRowMapper();
-  private final UnnestParameters parts =
-      new UnnestParameters(ID, INT, TIME, ID, LONG, TEXT, INT, TEXT);
+  private final List<AddedPart> parts = new ArrayList<>();
   private final Map<String, SessionState> sessions = new HashMap<>();
 
   /// Adds the change, unless it must follow the batch or its kind is replayed alone.
@@ -138,15 +142,7 @@ final class ReplayBatch {
       return false;
     }
     var partId = SqlIds.uuid(part.segments().getFirst().writeId());
-    parts.add(
-        SqlIds.uuid(part.uploadId()),
-        part.number(),
-        timeOf(change),
-        partId,
-        part.sizeBytes(),
-        part.etag(),
-        part.segments().size(),
-        BodyChecksum.encode(StoredObjectMapper.fromStored(part.checksum())));
+    parts.add(new AddedPart(SqlIds.uuid(part.uploadId()), partId, timeOf(change), part));
     segments.add(partId, StoredObjectMapper.fromStored(part.segments()), timeOf(change));
     return true;
   }
@@ -178,12 +174,36 @@ final class ReplayBatch {
     return subjects.isEmpty() && sessions.isEmpty() && undoable.isEmpty();
   }
 
-  /// Sends the statements without waiting for each. They run in this order.
   Future<?> apply(SqlConnection tx) {
+    return DigestRows.findEncryptedUploads(tx, parts.stream().map(AddedPart::uploadId))
+        .compose(encryptedUploads -> send(tx, toRows(encryptedUploads)));
+  }
+
+  private UnnestParameters toRows(Predicate<UUID> encryptedUploads) {
+    var rows = new UnnestParameters(ID, INT, TIME, ID, LONG, TEXT, INT, TEXT);
+    for (var added : parts) {
+      var part = added.body();
+      var checksum = BodyChecksum.encode(StoredObjectMapper.fromStored(part.checksum()));
+      boolean encrypted = encryptedUploads.test(added.uploadId());
+      rows.add(
+          added.uploadId(),
+          part.number(),
+          added.at(),
+          added.partId(),
+          part.sizeBytes(),
+          DigestColumns.text(part.etag(), encrypted, added.uploadId()),
+          part.segments().size(),
+          DigestColumns.text(checksum, encrypted, added.uploadId()));
+    }
+    return rows;
+  }
+
+  /// Sends the statements without waiting for each. They run in this order.
+  private Future<?> send(SqlConnection tx, UnnestParameters partRows) {
     var sent = new ArrayList<Future<?>>();
     if (!parts.isEmpty()) {
-      sent.add(Database.run(tx, DELETE_REPLACED_PARTS, Arrays.copyOf(parts.values(), 3)));
-      sent.add(Database.run(tx, INSERT_PARTS, parts.values()));
+      sent.add(Database.run(tx, DELETE_REPLACED_PARTS, Arrays.copyOf(partRows.values(), 3)));
+      sent.add(Database.run(tx, INSERT_PARTS, partRows.values()));
     }
     sent.add(UndoableVersions.mark(tx, undoable));
     sent.add(versions.apply(tx));

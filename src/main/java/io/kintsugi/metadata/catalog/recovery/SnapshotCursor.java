@@ -8,6 +8,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.digest.DigestRows;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.sqlclient.Row;
@@ -247,7 +248,7 @@ final class SnapshotCursor {
           for (var row : rows) {
             var json = row.getString(0);
             boolean encrypted = json.startsWith(ENCRYPTED);
-            json = encrypted ? json.substring(ENCRYPTED.length()) : json;
+            json = DigestRows.reveal(table, encrypted ? json.substring(ENCRYPTED.length()) : json);
             fetched.add(new SnapshotRow(table, json, encrypted));
             fetchedChars += json.length();
           }

@@ -11,6 +11,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.metadata.catalog.changelog.CatalogFence;
 import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.digest.DigestRows;
 import io.kintsugi.metadata.catalog.tree.TreeRepository;
 import io.vertx.core.Future;
 import io.vertx.pgclient.PgException;
@@ -112,7 +113,10 @@ public final class SnapshotRepository {
         tx -> {
           Future<?> chain = Future.succeededFuture();
           for (var table : byTable.entrySet()) {
-            chain = chain.compose(_ -> loadTable(tx, table.getKey(), table.getValue()));
+            chain =
+                chain
+                    .compose(_ -> DigestRows.hide(tx, table.getKey(), table.getValue()))
+                    .compose(rows -> loadTable(tx, table.getKey(), rows));
             if (table.getKey().equals(CatalogJournalContract.JOURNALED_ROW_TABLE)) {
               chain = chain.compose(_ -> TreeRepository.restoreMissing(tx));
             }
@@ -139,10 +143,14 @@ public final class SnapshotRepository {
                         + " Use the Kintsugi version that wrote it, or a newer one.")
                     .formatted(table, unknown));
           }
+          var selected =
+              table.equals("object")
+                  ? columns.replaceFirst("\\betag\\b", DigestRows.storedEtagSql("r"))
+                  : columns;
           var insert =
               ("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM unnest($1::text[])"
-                      + " AS u(row_json), json_populate_record(null::%s, u.row_json::json)")
-                  .formatted(table, columns, columns, table);
+                      + " AS u(row_json), json_populate_record(null::%s, u.row_json::json) r")
+                  .formatted(table, columns, selected, table);
           Object values = rows.toArray(String[]::new);
           // Rows rarely exist already, and expecting that makes the insert a quarter slower.
           return Database.run(tx, "SAVEPOINT page")

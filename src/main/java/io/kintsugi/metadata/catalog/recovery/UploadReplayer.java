@@ -15,8 +15,8 @@ import io.kintsugi.core.changelog.ObjectChanges.UploadCompleted;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
+import io.kintsugi.metadata.catalog.digest.DigestColumns;
 import io.kintsugi.metadata.catalog.object.MultipartCompleter;
-import io.kintsugi.metadata.catalog.object.MultipartPartValidator;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -73,9 +73,9 @@ final class UploadReplayer {
             new StoredPart(
                 row.getUUID("part_id"),
                 row.getLong("size_bytes"),
-                row.getString("etag"),
+                DigestColumns.reveal(row.getString("etag")),
                 row.getInteger("segments"),
-                row.getString("checksum"))));
+                DigestColumns.revealOrNull(row.getString("checksum")))));
     var parts = new ArrayList<StoredPart>();
     for (var part : body.parts()) {
       var storedPart = stored.get(SqlIds.uuid(part.partId()));
@@ -115,12 +115,7 @@ final class UploadReplayer {
                 parts.stream().map(StoredPart::partId).toArray(UUID[]::new),
                 at))
         .compose(_ ->
-            run(
-                MultipartCompleter.MARK_COMPLETED,
-                uploadId,
-                versionId,
-                MultipartPartValidator.formatPartList(partRefs),
-                MultipartCompleter.checksumsToKeep(
-                    info, parts.stream().map(StoredPart::checksum))));
+            MultipartCompleter.markCompleted(
+                tx, uploadId, versionId, info, partRefs, parts.stream().map(StoredPart::checksum)));
   }
 }

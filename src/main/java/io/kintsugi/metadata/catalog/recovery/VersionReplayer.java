@@ -12,10 +12,10 @@ import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.core.changelog.ObjectChanges.DeleteMarkerAdded;
 import io.kintsugi.core.changelog.ObjectChanges.VersionAdded;
 import io.kintsugi.core.changelog.ObjectChanges.VersionShared;
-import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
+import io.kintsugi.metadata.catalog.digest.DigestColumns;
 import io.kintsugi.metadata.catalog.object.ShareTransaction;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
@@ -86,22 +86,24 @@ final class VersionReplayer {
     version
         .deletedVersionIds()
         .forEach(id -> deletedVersions.add(SqlIds.uuid(id), change.seq(), at));
+    var versionId = SqlIds.uuid(version.versionId());
+    var maps = DigestColumns.ofVersion(info, versionId, dataId);
     newVersions.add(
         version.bucket(),
         version.key(),
         change.seq(),
-        SqlIds.uuid(version.versionId()),
+        versionId,
         info.sizeBytes(),
-        info.etag(),
+        DigestColumns.etag(info, versionId),
         info.contentType(),
-        ChangeSequencer.toSortedJson(info.headers()),
-        ChangeSequencer.toSortedJson(info.metadata()),
+        maps.headers(),
+        maps.metadata(),
         ChangeReplayer.toUtc(info.created()),
         segments,
         partSizes.stream().map(String::valueOf).collect(Collectors.joining(",", "{", "}")),
         version instanceof DeleteMarkerAdded,
         version.nullVersion(),
-        ChangeSequencer.toSortedJson(info.attributes()),
+        maps.attributes(),
         at,
         dataId);
     return this;

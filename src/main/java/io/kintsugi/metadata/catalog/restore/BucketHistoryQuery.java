@@ -16,6 +16,7 @@ import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
+import io.kintsugi.metadata.catalog.digest.DigestColumns;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -227,7 +228,7 @@ final class BucketHistoryQuery {
                 row.getString("entry"),
                 SqlIds.hex(row.getUUID("target_id")),
                 row.getLong("size_bytes"),
-                row.getString("etag"),
+                DigestColumns.reveal(row.getString("etag")),
                 time(row, "created"),
                 SqlRows.instantOrNull(row, "deleted"),
                 effect));

@@ -8,11 +8,15 @@ import io.kintsugi.metadata.catalog.bucket.TagPolicyQuery;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
+import io.kintsugi.metadata.catalog.digest.DigestCipher;
+import io.kintsugi.metadata.catalog.digest.DigestColumns;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper;
 import io.kintsugi.metadata.catalog.restore.RestoredAccess.KeyHistory;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -23,9 +27,12 @@ import org.jspecify.annotations.Nullable;
 /// Finds the [RestoredAccess] for the versions of one page of a restore.
 final class RestoredAccessQuery {
   /// Looks at the head of each key, and at its latest 100 noncurrent and 100 retained versions.
+  ///
+  /// SQL cannot compare an encrypted ETag, so it returns the undecided pairs of versions. `$2`
+  /// names those among them whose ETags are equal.
   private static final String HISTORIES =
       """
-      SELECT t.version_id, t.attributes AS own, later.*,
+      SELECT t.version_id, t.etag, t.attributes AS own, later.*,
              CASE WHEN NOT h.marker AND is_equivalent(
                     h, jsonb_populate_record(t, jsonb_build_object('attributes', h.attributes)))
                   THEN h.attributes END AS equal_head
@@ -38,7 +45,9 @@ final class RestoredAccessQuery {
                     FILTER (WHERE NOT marker))[1] AS newest,
                  (array_agg(attributes ORDER BY seq DESC)
                     FILTER (WHERE attributes ->> 'acl' IS NOT NULL))[1] AS with_acl,
-                 count(*) < 100 AS complete
+                 count(*) < 100 AS complete,
+                 array_agg(pair) FILTER (WHERE undecided AND NOT same) AS undecided_pairs,
+                 array_agg(etag) FILTER (WHERE undecided AND NOT same) AS undecided_etags
             FROM (
               SELECT h.version_id WHERE h.seq > t.seq
               UNION ALL (SELECT n.version_id FROM version n
@@ -48,10 +57,14 @@ final class RestoredAccessQuery {
                           WHERE r.bucket_id = t.bucket_id AND r.key = t.key AND r.seq > t.seq
                           ORDER BY r.seq DESC LIMIT 100)) ids,
               LATERAL (
-                SELECT v.seq, v.marker, v.attributes, NOT v.marker AND (v.etag = t.etag
-                       OR coalesce(v.data_id, v.version_id) = coalesce(t.data_id, t.version_id)) AS same
-                  FROM version v WHERE v.version_id = ids.version_id OFFSET 0) found) later
-      """;
+                SELECT v.seq, v.marker, v.attributes, v.etag, pair, NOT v.marker AND (v.etag = t.etag
+                       OR coalesce(v.data_id, v.version_id) = coalesce(t.data_id, t.version_id)
+                       OR pair = ANY($2::text[])) AS same,
+                       v.size_bytes = t.size_bytes AND (%s OR %s) AS undecided
+                  FROM version v, LATERAL (SELECT t.version_id::text || v.version_id AS pair) p
+                 WHERE v.version_id = ids.version_id OFFSET 0) found) later
+      """
+          .formatted(DigestCipher.isTokenSql("v.etag"), DigestCipher.isTokenSql("t.etag"));
 
   /// A bucket that a dry run looks at may be deleted.
   private static final String OWNER =
@@ -70,7 +83,7 @@ final class RestoredAccessQuery {
       return Future.succeededFuture(Map.of());
     }
     var owner = Database.run(tx, OWNER, bucketId, Principal.ADMIN_USER);
-    var rows = Database.run(tx, HISTORIES, (Object) versions.toArray(UUID[]::new));
+    var rows = findHistories(env, tx, versions.toArray(UUID[]::new));
     return Future.all(owner, rows)
         .compose(_ -> {
           var histories = new HashMap<String, KeyHistory>();
@@ -85,6 +98,34 @@ final class RestoredAccessQuery {
               env.compute(
                   () -> decide(histories, bucketOwner, TagPolicyQuery.compile(bucket, found))));
         });
+  }
+
+  private static Future<RowSet<Row>> findHistories(
+      RuntimeEnvironment env, SqlConnection tx, UUID[] versions) {
+    return Database.run(tx, HISTORIES, versions, new String[0])
+        .compose(rows ->
+            env.compute(() -> findEqualEtags(rows))
+                .compose(equal ->
+                    equal.length == 0
+                        ? Future.succeededFuture(rows)
+                        : Database.run(tx, HISTORIES, versions, equal)));
+  }
+
+  private static String[] findEqualEtags(RowSet<Row> rows) {
+    var equal = new ArrayList<String>();
+    for (var row : rows) {
+      var pairs = row.getArrayOfStrings("undecided_pairs");
+      if (pairs != null) {
+        var own = DigestColumns.reveal(row.getString("etag"));
+        var etags = row.getArrayOfStrings("undecided_etags");
+        for (int i = 0; i < pairs.length; i++) {
+          if (DigestColumns.reveal(etags[i]).equals(own)) {
+            equal.add(pairs[i]);
+          }
+        }
+      }
+    }
+    return equal.toArray(String[]::new);
   }
 
   private static String joinAcls(Map<String, KeyHistory> histories) {

@@ -16,6 +16,7 @@ import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
+import io.kintsugi.metadata.catalog.digest.DigestColumns;
 import io.kintsugi.metadata.catalog.object.SegmentSql;
 import io.vertx.core.Future;
 import java.time.Instant;
@@ -244,7 +245,7 @@ public final class SegmentRangeRepository {
                             row.getString(1),
                             row.getBoolean(3) ? "null" : SqlIds.hex(row.getUUID(2)),
                             row.getLong(4),
-                            row.getString(5),
+                            DigestColumns.reveal(row.getString(5)),
                             row.getOffsetDateTime(6).toInstant()))));
   }
 }

@@ -170,7 +170,7 @@ public final class VersionTransfer {
           ImportIssueCode.NEW_ETAG,
           version.key(),
           version.id(),
-          "Its ETag cannot be computed from its content, and is now " + stored.etag() + ".");
+          "Its ETag cannot be computed from its content, and has changed.");
     }
     return versionId;
   }

@@ -1,4 +1,4 @@
-package io.kintsugi.metadata.journal;
+package io.kintsugi.common.encryption;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -7,6 +7,7 @@ import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
 import io.kintsugi.contract.model.checksum.ChecksumAlgorithm;
 import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.SecretCipher;
 import java.io.IOException;
@@ -16,12 +17,13 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// Encrypts the members of a journal entry that can hold a digest of an object's plaintext.
+/// Encrypts the members of a change or row that can hold a digest of an object's plaintext, for the
+/// journal and the catalog's change log.
 ///
 /// Their values are replaced with empty ones, so `extract` can still read the entry without the
 /// cluster key. The originals go into a secret, which becomes the entry's first member. The text is
 /// edited in place, because a change must come back exactly as the catalog has it.
-final class JournalDigestCipher {
+public final class JsonDigestCipher {
   private static final String PREFIX = "{\"encrypted_digests\":\"";
   private static final JsonFactory JSON = new JsonFactory();
 
@@ -43,9 +45,9 @@ final class JournalDigestCipher {
 
   record Edits(List<Edit> edits) {}
 
-  private JournalDigestCipher() {}
+  private JsonDigestCipher() {}
 
-  static String encrypt(KeyRing keys, String purpose, String json) {
+  public static String encrypt(KeyRing keys, String purpose, String json) {
     var edited = new StringBuilder();
     var edits = new ArrayList<Edit>();
     int copied = 0;
@@ -70,7 +72,7 @@ final class JournalDigestCipher {
         }
       }
     } catch (IOException e) {
-      throw new IllegalArgumentException("Journal entry is not valid JSON", e);
+      throw new IllegalArgumentException("Entry is not valid JSON", e);
     }
     if (edits.isEmpty()) {
       return json;
@@ -82,8 +84,8 @@ final class JournalDigestCipher {
   /// Returns an entry without encrypted digests as it is.
   ///
   /// @throws IllegalArgumentException if the secret cannot be decrypted
-  static String decrypt(KeyRing keys, String purpose, String json) {
-    if (!json.startsWith(PREFIX)) {
+  public static String decrypt(KeyRing keys, String purpose, String json) {
+    if (!isEncrypted(json)) {
       return json;
     }
     int secretEnd = json.indexOf('"', PREFIX.length());
@@ -93,6 +95,15 @@ final class JournalDigestCipher {
       restored.replace(edit.start(), edit.end(), edit.original());
     }
     return restored.toString();
+  }
+
+  public static boolean isEncrypted(String json) {
+    return json.startsWith(PREFIX);
+  }
+
+  /// Returns how the entries begin whose digests this key has encrypted.
+  public static String prefix(ClusterKey key) {
+    return PREFIX + SecretCipher.prefix(key);
   }
 
   private static @Nullable String blankFor(String member) {
