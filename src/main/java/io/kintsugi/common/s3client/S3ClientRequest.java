@@ -6,6 +6,7 @@ import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.LocalDateTime;
 import java.time.ZoneOffset;
 import java.util.HexFormat;
 import java.util.List;
@@ -30,6 +31,7 @@ public record S3ClientRequest(
     String payloadHash) {
   static final String UNSIGNED = "UNSIGNED-PAYLOAD";
   static final String PRESIGNED_AT = "X-Amz-Date";
+  private static final String SIGNED_AT = "x-amz-date";
 
   public static S3ClientRequest of(HttpMethod method, String key) {
     return new S3ClientRequest(
@@ -89,6 +91,18 @@ public record S3ClientRequest(
   public S3ClientRequest withExpiry(Instant start, Duration validity) {
     return withQuery(PRESIGNED_AT, SigV4.TIMESTAMP_FORMAT.format(start.atOffset(ZoneOffset.UTC)))
         .withQuery("X-Amz-Expires", Long.toString(validity.toSeconds()));
+  }
+
+  /// Fixes the time of the signature, which is otherwise that of each attempt.
+  public S3ClientRequest signedAt(Instant time) {
+    return withHeader(SIGNED_AT, SigV4.TIMESTAMP_FORMAT.format(time.atOffset(ZoneOffset.UTC)));
+  }
+
+  Instant signingTime(Instant now) {
+    var fixed = headers.get(SIGNED_AT);
+    return fixed == null
+        ? now
+        : LocalDateTime.parse(fixed, SigV4.TIMESTAMP_FORMAT).toInstant(ZoneOffset.UTC);
   }
 
   /// Attaches a body that is covered by the signature.

@@ -417,7 +417,7 @@ public final class S3HttpClient {
                 headers,
                 request.payloadHash(),
                 region,
-                clock.instant().plus(skew))
+                request.signingTime(clock.instant().plus(skew)))
             : headers;
     var options =
         new RequestOptions()

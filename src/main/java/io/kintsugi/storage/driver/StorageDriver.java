@@ -448,6 +448,12 @@ public interface StorageDriver extends AutoCloseable {
     throw DriverException.io(from, "this origin type cannot rename files");
   }
 
+  /// Aborts the uploads of one name that other clients began more than `age` ago. Fails if the
+  /// server does not list them.
+  ///
+  /// @see ReplaceHandle#makeRevocable
+  default void abortForeignUploads(String name, Duration age) throws DriverException {}
+
   /// A removal that the server refuses if the request arrives late.
   interface ExpiringRemoval {
     /// Fails with [DriverError.Timeout] if the removal has expired. A server with conditional
@@ -562,6 +568,10 @@ public interface StorageDriver extends AutoCloseable {
     ///
     /// @param tag null if the target must not exist
     default void expectTarget(@Nullable String tag) {}
+
+    /// Makes [#publish] depend on something that exists on the backend from now on, and that
+    /// another client can take away. A temporary file already does that. Call after the last write.
+    default void makeRevocable() throws DriverException {}
 
     /// Flushes and atomically replaces the target, so readers see either all old or all new
     /// content. Call once, after the last write. The replacement is durable once the directory is

@@ -52,6 +52,8 @@ class CatalogFenceIT {
           "CORRECT_TIMES",
           "CHECK_CLOCK",
           "LIST_NODE_ROWS",
+          // A removal that has started ends.
+          "END_UNFENCED_REMOVAL",
           // Downloads that have started continue.
           "HOLD_DATA",
           // Origins must start before their journals can be read.

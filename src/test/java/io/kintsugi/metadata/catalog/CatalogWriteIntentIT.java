@@ -4,6 +4,10 @@ import static io.kintsugi.contract.catalog.CatalogLeaseContract.TREE_WRITER_LEAS
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract;
+import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract.UnfencedRemoval;
+import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract.ListUnfencedRemovals;
+import java.util.UUID;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.CheckLeaseEpoch;
@@ -369,6 +373,36 @@ class CatalogWriteIntentIT {
     return catalog
         .call(CatalogLeaseContract.ACQUIRE_LEASE, new AcquireLease(TREE_WRITER_LEASE, holder))
         .epoch();
+  }
+
+  @Test
+  void unfencedRemovalNeedsTheOriginAndLastsUntilItEndsOrItsNodeRestarts() {
+    var begin = CatalogUnfencedRemovalContract.BEGIN_UNFENCED_REMOVAL;
+    catalog.sql(
+        "INSERT INTO node (name, generation, location, version, started, last_seen, running)"
+            + " SELECT n, 1, n, '', now(), now(), true FROM unnest('{a,b}'::text[]) n");
+    catalog.sql("INSERT INTO origin_owner VALUES ('nas', 'a', true, '{}', now())");
+    var ended = new UnfencedRemoval("1", "nas", "x", "a");
+    var open = new UnfencedRemoval("2", "nas", "y", "a");
+    catalog.call(begin, ended);
+    catalog.call(begin, open);
+
+    catalog.sql("UPDATE origin_owner SET node = 'b'");
+    catalog.call(CatalogUnfencedRemovalContract.END_UNFENCED_REMOVAL, ended);
+
+    assertThatThrownBy(() -> catalog.call(begin, ended)).hasMessageContaining("taken over");
+    assertThat(listUnfencedRemovals("nas")).containsExactly(open);
+    assertThat(listUnfencedRemovals("box")).isEmpty();
+    catalog.sql("UPDATE node SET generation = 2 WHERE name = 'a'");
+    assertThat(listUnfencedRemovals("nas")).isEmpty();
+  }
+
+  private List<UnfencedRemoval> listUnfencedRemovals(String originId) {
+    return catalog
+        .call(
+            CatalogUnfencedRemovalContract.LIST_UNFENCED_REMOVALS,
+            new ListUnfencedRemovals(originId))
+        .removals();
   }
 
   @Test

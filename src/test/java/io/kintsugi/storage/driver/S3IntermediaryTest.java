@@ -5,6 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
+import java.time.Duration;
+import java.time.Instant;
+import java.time.LocalDateTime;
+import java.time.ZoneOffset;
+import io.kintsugi.common.sigv4.SigV4;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import io.kintsugi.storage.driver.s3.S3Driver;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -31,6 +38,7 @@ class S3IntermediaryTest {
 
   private FakeS3 server;
   private S3Driver driver;
+  private volatile Duration removalDelay = Duration.ZERO;
 
   @BeforeAll
   static void startVertx() {
@@ -63,6 +71,43 @@ class S3IntermediaryTest {
       file.write(ByteBuffer.wrap(content));
       file.flush();
     }
+  }
+
+  /// Models a bucket that refuses presigned requests and ignores `If-Match`.
+  private void refusePresigned(Duration signatureLifetime) {
+    server.interceptor =
+        request -> {
+          var date = request.getHeader("x-amz-date");
+          boolean refused =
+              date == null
+                  || LocalDateTime.parse(date, SigV4.TIMESTAMP_FORMAT)
+                      .toInstant(ZoneOffset.UTC)
+                      .plus(signatureLifetime)
+                      .isBefore(Instant.now().plus(lateBy(request)));
+          if (refused) {
+            FakeS3.error(request, 403, "AccessDenied");
+          }
+          return refused;
+        };
+  }
+
+  private Duration lateBy(HttpServerRequest request) {
+    return request.method().name().equals("DELETE") ? removalDelay : Duration.ZERO;
+  }
+
+  @ParameterizedTest
+  @CsvSource({"PT15M, PT0S, false", "PT15M, PT61S, true", "PT24H, PT61S, true"})
+  void removalExpiresEvenIfPresignedRequestsAreRefused(
+      Duration signatureLifetime, Duration delay, boolean kept) throws Exception {
+    write("k", SMALL);
+    refusePresigned(signatureLifetime);
+    removalDelay = delay;
+    var removal = driver.prepareRemoval("k", Duration.ofMinutes(1));
+
+    var failure = catchThrowableOfType(DriverException.class, () -> removal.remove(null));
+
+    assertThat(server.objects.containsKey("p/k")).isEqualTo(kept);
+    assertThat(failure != null).isEqualTo(kept);
   }
 
   private void serveBlockPage(Predicate<HttpServerRequest> filter) {

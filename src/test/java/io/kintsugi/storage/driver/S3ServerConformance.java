@@ -2,6 +2,7 @@ package io.kintsugi.storage.driver;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.common.s3client.S3DriverSettings;
 import io.kintsugi.storage.driver.s3.S3Driver;
@@ -141,6 +142,38 @@ abstract class S3ServerConformance extends DriverConformance {
 
     replaceIfTagged(driver.stat("k").tag(), sizeBytes);
     assertThat(driver.sizeOf("k")).isEqualTo(sizeBytes);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 3, 2 << 20})
+  void revokedUploadDoesNotReplaceANewerObjectWithTheSameEtag(int sizeBytes) throws Exception {
+    driver.createRoot();
+    write("k", "same");
+    try (var next = newDriverForSameRoot();
+        var late = stageRevocable(driver, "k", sizeBytes);
+        var neighbour = stageRevocable(driver, "k2", sizeBytes);
+        var own = stageRevocable(next, "k", sizeBytes)) {
+      late.expectTarget(driver.stat("k").tag());
+
+      next.abortForeignUploads("k", Duration.ZERO);
+      next.rewriteSmall("k", "same".getBytes(UTF_8));
+
+      assertThatThrownBy(late::publish).isInstanceOf(DriverException.class);
+      assertThat(next.readSmall("k", 10)).asString(UTF_8).isEqualTo("same");
+      next.abortForeignUploads("k2", Duration.ofMinutes(1));
+      neighbour.publish();
+      own.publish();
+      assertThat(next.sizeOf("k")).isEqualTo(sizeBytes);
+    }
+  }
+
+  private static StorageDriver.ReplaceHandle stageRevocable(
+      StorageDriver owner, String name, int sizeBytes) throws DriverException {
+    var file = owner.createReplacing(name, sizeBytes);
+    file.write(ByteBuffer.allocate(sizeBytes));
+    file.flush();
+    file.makeRevocable();
+    return file;
   }
 
   private void replaceIfTagged(@Nullable String tag, int sizeBytes) throws DriverException {

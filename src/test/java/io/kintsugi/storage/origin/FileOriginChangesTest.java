@@ -3,8 +3,20 @@ package io.kintsugi.storage.origin;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.contract.origin.OriginFileWriteContract.BeginFile;
+import io.kintsugi.contract.origin.OriginFileWriteContract.SealFile;
+import io.kintsugi.contract.origin.OriginFileWriteContract.PublishFile;
+import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract.UnfencedRemoval;
+import java.util.UUID;
+import java.util.concurrent.CopyOnWriteArrayList;
+import io.vertx.core.buffer.Buffer;
+import io.kintsugi.storage.driver.FakeS3;
+import io.kintsugi.storage.driver.s3.S3Driver;
+import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
+import io.kintsugi.storage.driver.support.FoldedNames;
 import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
@@ -161,33 +173,33 @@ class FileOriginChangesTest {
     assertThat(isListingComplete()).isTrue();
   }
 
-  @Test
-  void lateRemovalFromAFullSharePutsANewerFileBack() throws Exception {
-    var replaced = new AtomicBoolean();
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void removalFromAFullShareIsRecordedWhileItCanHappen(boolean roomForDirectory) throws Exception {
+    var recorded = new CopyOnWriteArrayList<String>();
     fixture.with("clustered", true);
     startWithShare(() ->
         new ForwardingDriver(new LocalDriver(files)) {
           @Override
           public void createPrivateDirectory(String directory) throws DriverException {
-            throw new DriverException(new DriverError.NoSpace(directory));
+            if (!roomForDirectory) {
+              throw new DriverException(new DriverError.NoSpace(directory));
+            }
+            createDirectory(directory);
           }
 
           @Override
           public void moveIntoExisting(String from, String to) throws DriverException {
-            replaceOnce(from);
-            move(from, to);
+            throw new DriverException(new DriverError.NoSpace(to));
           }
 
           @Override
           public void remove(String name) throws DriverException {
-            replaceOnce(name);
-            super.remove(name);
-          }
-
-          private void replaceOnce(String name) throws DriverException {
-            if (name.equals("k") && !replaced.getAndSet(true)) {
-              rewriteSmall(name, new byte[9]);
+            fixture.unfencedRemovals.forEach(removal -> recorded.add(removal.path()));
+            if (name.equals("slow")) {
+              throw new DriverException(new DriverError.Timeout(name));
             }
+            super.remove(name);
           }
         });
     Files.writeString(files.resolve("k"), "text");
@@ -195,12 +207,106 @@ class FileOriginChangesTest {
 
     FileSyncTest.assertFails(
         FailureCode.CONFLICT,
-        () -> fixture.request(remove, new RemoveFile("k", find("k"), false, 1)));
-    assertThat(listNames()).containsExactly("k");
-    assertThat(files.resolve("k")).hasSize(9);
+        () -> fixture.request(remove, new RemoveFile("k", find("k"), false, 0)));
+    await().until(fixture.unfencedRemovals::isEmpty);
 
     fixture.request(remove, new RemoveFile("k", find("k"), false, 1));
     assertThat(listNames()).isEmpty();
+    assertThat(recorded).containsExactly(FoldedNames.fold("k"));
+    await().until(fixture.unfencedRemovals::isEmpty);
+
+    Files.writeString(files.resolve("slow"), "text");
+    var unanswered = new RemoveFile("slow", find("slow"), false, 1);
+    assertThatThrownBy(() -> fixture.request(remove, unanswered));
+    assertThat(fixture.unfencedRemovals).hasSize(1);
+  }
+
+  @Test
+  void pathIsNotWrittenWhileAFormerOwnerMayRemoveIt() throws Exception {
+    fixture.unfencedRemovals.add(
+        new UnfencedRemoval("1", ID, FoldedNames.fold("k"), "paused"));
+    fixture.with("clustered", true).start();
+    createShare();
+    Files.writeString(files.resolve("k"), "text");
+
+    fixture.request(
+        OriginFileWriteContract.REMOVE_FILE.at(ID), new RemoveFile("k", find("k"), false, 1));
+    publish(stage("other"));
+    FileSyncTest.assertFails(FailureCode.UNAVAILABLE, () -> publish(stage("k")));
+    assertThat(files.resolve("k")).doesNotExist();
+
+    fixture.unfencedRemovals.clear();
+    publish(stage("k"));
+    assertThat(files.resolve("k")).hasContent("new");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void uploadToASharedBucketIsRevocableAndRevokesOlderOnes(boolean clustered, Vertx vertx)
+      throws Exception {
+    try (var server = new FakeS3(vertx)) {
+      server.interceptor =
+          request -> {
+            boolean listing =
+                request.method().name().equals("GET") && request.getParam("uploads") != null;
+            if (listing) {
+              FakeS3.respond(
+                  request,
+                  200,
+                  "<ListMultipartUploadsResult><Upload><Key>p/k</Key><UploadId>late</UploadId>"
+                      + "<Initiated>2020-01-01T00:00:00Z</Initiated></Upload>"
+                      + "</ListMultipartUploadsResult>");
+            }
+            return listing;
+          };
+      var drivers = DriverFactory.withLocalDriver(LocalDriver::new);
+      fixture.with("clustered", clustered).startWith(drivers);
+      drivers.register(OriginKind.S3, (_, _) -> new S3Driver(vertx, server.settings()));
+      var settings = Map.of("endpoint", server.endpoint().toString(), "bucket", "b");
+      var bucket = OriginDefinition.of(ID, OriginKind.S3, settings).toBuilder();
+      fixture.request(
+          OriginRegistryContract.CREATE_ORIGIN,
+          new CreateOrigin(bucket.role(OriginRole.FILES).build(), new OriginCredentials(Map.of("access_key", "a", "secret_key", "s")), null));
+
+      var stagingId = stage("k");
+      var beforeLeaseCheck = changesOfK(server);
+      publish(stagingId);
+
+      if (clustered) {
+        assertThat(beforeLeaseCheck).containsExactly("POST /b/p/k?uploads=");
+        assertThat(changesOfK(server))
+            .endsWith(
+                "DELETE /b/p/k?uploadId=late",
+                "PUT /b/p/k?partNumber=1&uploadId=u1",
+                "POST /b/p/k?uploadId=u1");
+      } else {
+        assertThat(changesOfK(server)).containsExactly("PUT /b/p/k");
+      }
+    }
+  }
+
+  private static List<String> changesOfK(FakeS3 server) {
+    return server.requests.stream().filter(r -> r.matches("(PUT|POST|DELETE) /b/p/k.*")).toList();
+  }
+
+  private String stage(String path) throws Exception {
+    var staged =
+        fixture.request(
+            OriginFileWriteContract.BEGIN_FILE.at(ID),
+            new BeginFile(path, 3, null, "", PathAttributes.NONE));
+    fixture.onContext(() -> {
+      var sink = fixture.env().streams().connect(staged.ticket());
+      sink.write(Buffer.buffer("new"));
+      sink.end();
+      return Future.succeededFuture(true);
+    });
+    fixture.request(OriginFileWriteContract.SEAL_FILE.at(ID), new SealFile(staged.stagingId()));
+    return staged.stagingId();
+  }
+
+  private void publish(String stagingId) throws Exception {
+    fixture.request(
+        OriginFileWriteContract.PUBLISH_FILE.at(ID), new PublishFile(stagingId, null, 1));
   }
 
   @Test

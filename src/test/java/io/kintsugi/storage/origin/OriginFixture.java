@@ -4,6 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract;
+import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract.UnfencedRemoval;
+import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract.UnfencedRemovals;
 import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
@@ -139,6 +142,8 @@ public final class OriginFixture {
   volatile boolean journalRepairFails;
   public volatile long treeWriterEpoch = 1;
 
+  final List<UnfencedRemoval> unfencedRemovals = new CopyOnWriteArrayList<>();
+
   /// The response to an epoch check is withheld until this future completes.
   public volatile Future<Void> epochCheckGate = Future.succeededFuture();
 
@@ -228,6 +233,21 @@ public final class OriginFixture {
                     : Future.failedFuture(
                         KintsugiException.of(FailureCode.UNAVAILABLE, "taken over")));
           });
+      bus.handle(
+          CatalogUnfencedRemovalContract.BEGIN_UNFENCED_REMOVAL,
+          removal -> {
+            unfencedRemovals.add(removal);
+            return Future.succeededFuture(new EmptyResponse());
+          });
+      bus.handle(
+          CatalogUnfencedRemovalContract.END_UNFENCED_REMOVAL,
+          removal -> {
+            unfencedRemovals.remove(removal);
+            return Future.succeededFuture(new EmptyResponse());
+          });
+      bus.handle(
+          CatalogUnfencedRemovalContract.LIST_UNFENCED_REMOVALS,
+          _ -> Future.succeededFuture(new UnfencedRemovals(unfencedRemovals)));
       new FakeLeases().register(bus);
       sessions.registerHandlers(bus);
       bus.handle(

@@ -6,6 +6,7 @@ import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 
 import io.kintsugi.contract.tree.CatalogDirectoryTimeContract;
+import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract;
 import io.kintsugi.contract.tree.CatalogTreeContract;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract;
 import io.kintsugi.contract.tree.CatalogTreeVerificationContract;
@@ -22,6 +23,13 @@ public final class CatalogTreeHandlers {
   public static void register(CatalogDispatcher dispatcher, CatalogDatabases databases) {
     registerTrees(dispatcher, databases);
     registerWrites(dispatcher, databases);
+    var removals = new UnfencedRemovalRepository(databases.general());
+    dispatcher.handle(
+        CatalogUnfencedRemovalContract.BEGIN_UNFENCED_REMOVAL, CHECK_FENCE, removals::begin);
+    dispatcher.handle(
+        CatalogUnfencedRemovalContract.END_UNFENCED_REMOVAL, IGNORE_FENCE, removals::end);
+    dispatcher.handle(
+        CatalogUnfencedRemovalContract.LIST_UNFENCED_REMOVALS, CHECK_FENCE, removals::list);
   }
 
   private static void registerTrees(CatalogDispatcher dispatcher, CatalogDatabases databases) {

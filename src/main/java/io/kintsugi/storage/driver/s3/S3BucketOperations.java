@@ -22,6 +22,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.HexFormat;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -73,6 +74,9 @@ final class S3BucketOperations {
 
   /// Multipart uploads whose abort failed: upload id to file name.
   private final Map<String, String> pendingAborts = new ConcurrentHashMap<>();
+
+  /// The ids of the multipart uploads that this driver has begun and not yet ended.
+  private final Set<String> openUploads = ConcurrentHashMap.newKeySet();
 
   /// When a NotFound error was last returned.
   private volatile long lastNotFoundNanos = System.nanoTime();
@@ -376,9 +380,26 @@ final class S3BucketOperations {
     }
   }
 
+  /// Begins a multipart upload and returns its id.
+  String beginUpload(String name, Map<String, String> headers) throws DriverException {
+    var request = S3ClientRequest.post(key(name)).withQuery("uploads", "").withHeaders(headers);
+    var uploadId = parseElement(name, execute(name, request), "UploadId");
+    openUploads.add(uploadId);
+    return uploadId;
+  }
+
+  void onUploadCompleted(String uploadId) {
+    openUploads.remove(uploadId);
+  }
+
+  boolean isOpenUpload(String uploadId) {
+    return openUploads.contains(uploadId);
+  }
+
   /// Aborts a multipart upload without throwing. Leftover parts are invisible but billed, so
   /// failures are queued for [#retryPendingAborts].
   void abortUpload(String name, String uploadId) {
+    openUploads.remove(uploadId);
     try {
       delete(
           name, S3ClientRequest.of(HttpMethod.DELETE, key(name)).withQuery("uploadId", uploadId));

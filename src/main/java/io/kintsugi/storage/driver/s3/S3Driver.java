@@ -374,6 +374,11 @@ public final class S3Driver implements StorageDriver {
   }
 
   @Override
+  public void abortForeignUploads(String name, Duration age) throws DriverException {
+    new S3StaleUploadCleaner(bucket).abortForeign(name, age);
+  }
+
+  @Override
   public Space space() throws DriverException {
     return usage.space();
   }

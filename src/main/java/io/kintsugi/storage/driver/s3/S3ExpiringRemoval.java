@@ -12,10 +12,14 @@ import org.jspecify.annotations.Nullable;
 
 /// Deletes an object with a presigned request, which expires by the server's clock. That stops a
 /// late request even if the server ignores `If-Match`, as MinIO does, or if a newer object has the
-/// same ETag.
+/// same ETag. If the bucket refuses presigned requests, an ordinary one is dated back so far that it
+/// expires at the same time.
 ///
 /// It names no version, because that would destroy it and bring back the one before.
 final class S3ExpiringRemoval implements StorageDriver.ExpiringRemoval {
+  /// How long S3 accepts a request that is signed in its headers.
+  private static final Duration SIGNATURE_LIFETIME = Duration.ofMinutes(15);
+
   private final S3BucketOperations bucket;
   private final String name;
   private final Duration validity;
@@ -43,14 +47,28 @@ final class S3ExpiringRemoval implements StorageDriver.ExpiringRemoval {
   }
 
   private S3ClientResponse send(S3ClientRequest request) throws DriverException {
-    var response = bucket.send(name, request.withExpiry(start, validity));
-    if (response.status() != 400 && response.status() != 403) {
-      return response;
-    }
-    if (!bucket.client().serverTime(response).isBefore(start.plus(validity))) {
+    var response = sendInTime(request.withExpiry(start, validity));
+    return response.status() == 403 && refusesOldSignatures()
+        ? sendInTime(request.signedAt(start.plus(validity).minus(SIGNATURE_LIFETIME)))
+        : response;
+  }
+
+  private S3ClientResponse sendInTime(S3ClientRequest request) throws DriverException {
+    var response = bucket.send(name, request);
+    if (isRefusal(response)
+        && !bucket.client().serverTime(response).isBefore(start.plus(validity))) {
       throw new DriverException(new DriverError.Timeout(name));
     }
-    // A bucket policy can forbid presigned requests.
-    return response.status() == 403 ? bucket.send(name, request) : response;
+    return response;
+  }
+
+  /// Some servers accept a signature for much longer, so that dating it back would stop nothing.
+  private boolean refusesOldSignatures() throws DriverException {
+    var expired = start.minus(SIGNATURE_LIFETIME).minusSeconds(1);
+    return isRefusal(bucket.send(name, S3ClientRequest.head(bucket.key(name)).signedAt(expired)));
+  }
+
+  private static boolean isRefusal(S3ClientResponse response) {
+    return response.status() == 400 || response.status() == 403;
   }
 }

@@ -62,17 +62,18 @@ final class S3MultipartUpload {
     return partBytes;
   }
 
-  private S3ClientRequest nextPartRequest() throws DriverException {
-    var id = uploadId;
-    if (id == null) {
-      var createRequest =
-          S3ClientRequest.of(HttpMethod.POST, key).withQuery("uploads", "").withHeaders(metadata);
-      id = bucket.parseElement(name, bucket.execute(name, createRequest), "UploadId");
-      uploadId = id;
+  /// Returns the id of the upload. Idempotent.
+  String begin() throws DriverException {
+    if (uploadId == null) {
+      uploadId = bucket.beginUpload(name, metadata);
     }
+    return uploadId;
+  }
+
+  private S3ClientRequest nextPartRequest() throws DriverException {
     return S3ClientRequest.of(HttpMethod.PUT, key)
         .withQuery("partNumber", Integer.toString(partEtags.size() + 1))
-        .withQuery("uploadId", id);
+        .withQuery("uploadId", begin());
   }
 
   void uploadPart(byte[] bytes) throws DriverException {
@@ -110,8 +111,8 @@ final class S3MultipartUpload {
     if (partEtags.isEmpty()) {
       uploadPart(new byte[0]);
     }
-    var request =
-        S3ClientRequest.completeUpload(key, String.valueOf(uploadId), partEtags, List.of());
+    var id = begin();
+    var request = S3ClientRequest.completeUpload(key, id, partEtags, List.of());
     S3Precondition.Sender sender = post -> bucket.sendLongRunning(name, post, sizeBytes);
     var response =
         precondition == null
@@ -122,6 +123,7 @@ final class S3MultipartUpload {
       bucket.disableRangeCopy();
     }
     var etag = bucket.parseCompletedEtag(name, response);
+    bucket.onUploadCompleted(id);
     uploadId = null;
     return etag;
   }

@@ -92,6 +92,12 @@ final class S3ObjectAssembler implements StorageDriver.AssembleHandle {
   public void flush() {}
 
   @Override
+  public void makeRevocable() throws DriverException {
+    requireOpen();
+    upload.begin();
+  }
+
+  @Override
   public StorageDriver.@Nullable ReadHandle openStaged() {
     return null;
   }

@@ -14,6 +14,7 @@ import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.Base64;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.ObjLongConsumer;
@@ -211,17 +212,30 @@ final class S3ObjectWriter implements StorageDriver.AssembleHandle {
     if (part > MAX_PARTS) {
       throw DriverException.io(name, "the object exceeds the S3 limit of 10,000 parts");
     }
-    if (uploadId == null) {
-      var createRequest =
-          S3ClientRequest.of(HttpMethod.POST, key).withQuery("uploads", "").withHeaders(metadata);
-      if (bucket.settings().checksums() == S3DriverSettings.ChecksumMode.ALWAYS) {
-        createRequest = createRequest.withHeader("x-amz-checksum-algorithm", "SHA256");
-      }
-      uploadId = bucket.parseElement(name, bucket.execute(name, createRequest), "UploadId");
-    }
     return S3ClientRequest.of(HttpMethod.PUT, key)
         .withQuery("partNumber", Integer.toString(part))
-        .withQuery("uploadId", uploadId);
+        .withQuery("uploadId", beginMultipart());
+  }
+
+  /// Returns the id of the multipart upload. Idempotent.
+  private String beginMultipart() throws DriverException {
+    if (uploadId == null) {
+      var headers = new HashMap<>(metadata);
+      if (bucket.settings().checksums() == S3DriverSettings.ChecksumMode.ALWAYS) {
+        headers.put("x-amz-checksum-algorithm", "SHA256");
+      }
+      uploadId = bucket.beginUpload(name, headers);
+    }
+    return uploadId;
+  }
+
+  /// Nothing can stop a single PUT whose headers the server has accepted, so even a small object
+  /// becomes a multipart upload.
+  @Override
+  public void makeRevocable() throws DriverException {
+    if (!finished) {
+      beginMultipart();
+    }
   }
 
   private S3ClientRequest withPrecondition(S3ClientRequest request) {
@@ -275,7 +289,7 @@ final class S3ObjectWriter implements StorageDriver.AssembleHandle {
     } else if (uploadId == null) {
       etag = sendBuffered(0).etag();
     } else {
-      if (buffer.size() > 0) {
+      if (buffer.size() > 0 || partEtags.isEmpty()) {
         partEtags.add(sendBuffered(partEtags.size() + 1).etag());
       }
       completeMultipart(uploadId);
@@ -291,6 +305,7 @@ final class S3ObjectWriter implements StorageDriver.AssembleHandle {
       response = bucket.sendLongRunning(name, request, writtenBytes);
     }
     etag = bucket.parseCompletedEtag(name, response);
+    bucket.onUploadCompleted(id);
     uploadId = null;
   }
 

@@ -5,6 +5,7 @@ import io.kintsugi.common.s3client.S3ResponseParser;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.support.OperationBudget;
 import io.vertx.core.http.HttpMethod;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,7 +14,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Aborts abandoned multipart uploads, which are invisible in listings but still billed.
+/// Aborts abandoned multipart uploads, which are invisible in listings but still billed,
+/// and which a paused client could still complete.
 final class S3StaleUploadCleaner {
   private static final Logger LOG = LoggerFactory.getLogger(S3StaleUploadCleaner.class);
   private static final int MAX_PAGES = 1000;
@@ -35,7 +37,7 @@ final class S3StaleUploadCleaner {
     var stale = new ArrayList<S3ResponseParser.PendingUpload>();
     S3ResponseParser.@Nullable UploadListing page = null;
     for (int i = 0; i < MAX_PAGES && (page == null || page.isTruncated()); i++) {
-      var response = bucket.sendListRequest("", listRequest(page));
+      var response = bucket.sendListRequest("", listRequest(bucket.settings().prefix(), page));
       budget.recordResponse(true);
       if (response.status() == 501 || response.status() == 405) {
         return retried;
@@ -49,11 +51,32 @@ final class S3StaleUploadCleaner {
     return retried + abort(stale);
   }
 
-  private S3ClientRequest listRequest(S3ResponseParser.@Nullable UploadListing previous) {
+  /// Aborts the uploads of one name that other clients began more than `age` ago, by the server's
+  /// clock. It asks for that name alone, because MinIO lists no uploads by a shorter prefix.
+  void abortForeign(String name, Duration age) throws DriverException {
+    var key = bucket.key(name);
+    var budget = new OperationBudget(name);
+    S3ResponseParser.@Nullable UploadListing page = null;
+    // Uploads of the key itself come before those of longer keys.
+    while (page == null || (page.isTruncated() && page.nextKey().equals(key))) {
+      var response = bucket.sendListRequest(name, listRequest(key, page));
+      budget.recordResponse(true);
+      page = bucket.parseUploads(name, bucket.requireSuccess(name, response));
+      // The server's time is rounded down to a second.
+      var before = bucket.client().serverTime(response).plusSeconds(1).minus(age);
+      abort(
+          page.uploads().stream()
+              .filter(upload -> upload.key().equals(key) && upload.initiated().isBefore(before))
+              .filter(upload -> !bucket.isOpenUpload(upload.uploadId()))
+              .toList());
+    }
+  }
+
+  private static S3ClientRequest listRequest(String prefix, S3ResponseParser.@Nullable UploadListing previous) {
     var request =
         S3ClientRequest.of(HttpMethod.GET, "")
             .withQuery("uploads", "")
-            .withQuery("prefix", bucket.settings().prefix());
+            .withQuery("prefix", prefix);
     return previous == null
         ? request
         : request

@@ -8,6 +8,7 @@ import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.TempFileCleanup;
 import io.kintsugi.storage.driver.TempFileNames;
 import io.kintsugi.storage.driver.support.PathValidator;
+import io.kintsugi.storage.origin.io.DriverErrorMapper;
 import io.kintsugi.storage.origin.io.IoTask;
 import io.kintsugi.storage.origin.runtime.FileOrigin;
 import io.vertx.core.Future;
@@ -19,7 +20,8 @@ import java.time.Duration;
 /// An object store gets a conditional request whose validity starts before the lease check and ends
 /// before a takeover. Elsewhere the file is renamed into a temporary directory that was created
 /// before the lease check, and that the next owner removes before it changes anything beside it. A
-/// crash leaves that directory to the sweep of temporary files.
+/// crash leaves that directory to the sweep of temporary files. If the share has no room
+/// for the directory, the catalog tells the next owner to leave the path alone.
 final class SharedFileRemoval {
   /// A node keeps its origins for at least six seconds after it stops: `OriginDirectory` claims
   /// them for eight seconds, every two.
@@ -40,20 +42,29 @@ final class SharedFileRemoval {
   Future<EmptyResponse> run() {
     if (!origin.hasDirectories()) {
       return origin
-          .runCheckedWrite(() -> origin.driver().prepareRemoval(path, REQUEST_VALIDITY), _ -> {})
+          .runCheckedWrite(this::prepareObjectRemoval, _ -> {})
           .compose(removal -> removeIfUnchanged(() -> removeObject(removal)));
     }
     return origin
         .runCheckedWrite(this::createTempDirectory, _ -> {})
-        .compose(created ->
-            created
-                ? removeIfUnchanged(this::moveAway)
-                    .eventually(() -> origin.run(this::removeTempDirectory).otherwiseEmpty())
-                : removeIfUnchanged(this::removeWithoutSpace));
+        .compose(created -> created ? removeByRename() : removeWithoutSpace());
+  }
+
+  private Future<EmptyResponse> removeByRename() {
+    return removeIfUnchanged(this::moveAway)
+        .eventually(() -> origin.run(this::removeTempDirectory).otherwiseEmpty())
+        .recover(cause ->
+            DriverErrorMapper.driverError(cause) instanceof DriverError.NoSpace
+                ? removeWithoutSpace()
+                : Future.failedFuture(cause));
+  }
+
+  private Future<EmptyResponse> removeWithoutSpace() {
+    return origin.unfencedRemovals().remove(path, this::removeIfUnchanged);
   }
 
   private Future<EmptyResponse> removeIfUnchanged(IoTask<Boolean> removal) {
-    return origin.runFenced(
+    return origin.runFencedRemoval(
         path,
         request.epoch(),
         () ->
@@ -103,40 +114,16 @@ final class SharedFileRemoval {
     return true;
   }
 
-  /// A rename needs no room for a directory, but cannot be fenced. The file is therefore examined
-  /// under its temporary name, and put back if it is a newer one.
-  private boolean removeWithoutSpace() throws DriverException {
-    var driver = origin.driver();
-    var tempName = TempFileNames.newSibling(path);
-    try {
-      driver.moveIntoExisting(path, tempName);
-    } catch (DriverException e) {
-      if (!isOutOfSpace(e) && !e.isNotFound()) {
-        throw e;
-      }
-      // Even the longer name does not fit. It must remain possible to free space.
-      if (FileStat.existsUnchanged(origin, path, request.fingerprint())) {
-        driver.remove(path);
-      }
-      return true;
-    }
-    // The rename has changed the tag. A link cannot be from another node.
-    var moved = driver.stat(tempName);
-    if (moved.kind() != StorageDriver.Kind.FILE
-        || (moved.sizeBytes() == request.fingerprint().sizeBytes()
-            && moved.modified().equals(request.fingerprint().modified()))) {
-      driver.remove(tempName);
-      return true;
-    }
-    driver.move(tempName, path);
-    driver.flushDirectory(PathValidator.parent(path));
-    throw FileStat.fileChanged(origin, path);
-  }
-
   /// OpenSSH reports an exceeded quota as a generic failure.
   private static boolean isOutOfSpace(DriverException failure) {
     return failure.error() instanceof DriverError.NoSpace
         || failure.error() instanceof DriverError.Io;
+  }
+
+  private StorageDriver.ExpiringRemoval prepareObjectRemoval() throws DriverException {
+    // Later, this would use up some of the validity.
+    origin.fenceFormerOwner(path);
+    return origin.driver().prepareRemoval(path, REQUEST_VALIDITY);
   }
 
   private boolean removeObject(StorageDriver.ExpiringRemoval removal) throws DriverException {

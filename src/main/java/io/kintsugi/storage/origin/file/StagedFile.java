@@ -270,7 +270,7 @@ final class StagedFile {
                 KintsugiException.invalid(
                     "Received fewer bytes than declared for " + request.path()));
           }
-          return keepOpenDuring(origin.execute(file::flush))
+          return keepOpenDuring(origin.execute(() -> origin.prepareToPublish(file)))
               .recover(
                   cause -> Future.failedFuture(origin.recordFailure(IoOperationType.WRITE, cause)));
         })

@@ -64,9 +64,10 @@ public final class FileOrigin extends AbstractOrigin {
   private final DirectoryPager pager;
   private final OverwriteLog overwrites;
   private final NestedMounts mounts;
+  private final UnfencedRemovalGuard unfencedRemovals;
   private final boolean shared;
 
-  /// Null unless another node can have owned this origin and publishes files by renaming them.
+  /// Null unless another node can have owned this origin.
   private final @Nullable FormerOwnerFence formerOwnerFence;
 
   private final ReadWriteLock directoryLock = new ReentrantReadWriteLock();
@@ -89,7 +90,8 @@ public final class FileOrigin extends AbstractOrigin {
     var kind = liveConfig.kind();
     mounts = new NestedMounts(this, context);
     shared = config.clustered() && kind.isShared();
-    formerOwnerFence = shared && kind != OriginKind.S3 ? new FormerOwnerFence(driver) : null;
+    formerOwnerFence = shared ? new FormerOwnerFence(driver, kind != OriginKind.S3) : null;
+    unfencedRemovals = new UnfencedRemovalGuard(this, context);
     pager = new DirectoryPager(driver, env::nanos);
     probeTimeout = () -> liveConfig.probeTimeout(config.checkTimeout());
   }
@@ -104,6 +106,10 @@ public final class FileOrigin extends AbstractOrigin {
 
   public NestedMounts mounts() {
     return mounts;
+  }
+
+  public UnfencedRemovalGuard unfencedRemovals() {
+    return unfencedRemovals;
   }
 
   public DirectoryPager pager() {
@@ -379,20 +385,45 @@ public final class FileOrigin extends AbstractOrigin {
   /// precedes every change by a later holder. The origin remembers no epoch, so a restart loses
   /// nothing. Paths that a backend may confuse share a lock, so that only one of them is created.
   public <T> Future<T> runFenced(String path, long epoch, IoTask<T> task) {
+    return runFenced(path, epoch, () -> unfencedRemovals.requireNoForeignRemoval(path), task);
+  }
+
+  /// Like [#runFenced], for a task that leaves nothing that a late removal could destroy.
+  public <T> Future<T> runFencedRemoval(String path, long epoch, IoTask<T> task) {
+    return runFenced(path, epoch, Future::succeededFuture, task);
+  }
+
+  private <T> Future<T> runFenced(
+      String path, long epoch, Supplier<Future<Void>> precondition, IoTask<T> task) {
     return pathQueues.submit(
         FoldedNames.fold(path),
         () ->
-            requireEpoch(path, epoch)
+            precondition
+                .get()
+                .compose(_ -> requireEpoch(path, epoch))
                 .compose(_ -> runCheckedWrite(() -> change(path, task), _ -> {}))
                 .andThen(_ -> pager.recordChange(path)));
   }
 
   private <T> T change(String path, IoTask<T> task) throws DriverException {
     mounts.confirmMounted(path);
+    fenceFormerOwner(path);
+    return task.call();
+  }
+
+  /// Stops the late changes of a former owner at this path. [#runFenced] does so too. Blocks.
+  public void fenceFormerOwner(String path) throws DriverException {
     if (formerOwnerFence != null) {
       formerOwnerFence.protect(path);
     }
-    return task.call();
+  }
+
+  /// Flushes a complete file, so that it can be published with [#runFenced]. Blocks.
+  public void prepareToPublish(StorageDriver.ReplaceHandle file) throws DriverException {
+    file.flush();
+    if (shared) {
+      file.makeRevocable();
+    }
   }
 
   private Future<?> requireEpoch(String path, long epoch) {

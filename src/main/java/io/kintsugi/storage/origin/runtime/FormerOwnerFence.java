@@ -7,26 +7,43 @@ import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.TempFileCleanup;
 import io.kintsugi.storage.driver.TempFileNames;
 import io.kintsugi.storage.driver.support.PathValidator;
+import java.time.Duration;
 
 /// Keeps a former owner of a shared origin from replacing or removing a newer file.
 ///
 /// That node may have been paused between its lease check and its rename. Before this node first
 /// changes a directory, it therefore removes the temporary files and directories of other processes
 /// there. A late publication then has nothing to rename, and a late removal nowhere to rename to.
+///
+/// On an object store, a multipart upload takes the place of the temporary file. Before this node
+/// first changes a key, it aborts the uploads of that key that are older than its ownership.
 final class FormerOwnerFence {
-  private static final int MAX_DIRECTORIES = 10_000;
+  private static final int MAX_CLEARED = 10_000;
 
   private final StorageDriver driver;
-  private final Cache<String, Boolean> cleared =
-      Caffeine.newBuilder().maximumSize(MAX_DIRECTORIES).executor(Runnable::run).build();
+  private final boolean hasDirectories;
+  private final long startNanos = System.nanoTime();
 
-  FormerOwnerFence(StorageDriver driver) {
+  /// Directories, or the keys of an object store.
+  private final Cache<String, Boolean> cleared =
+      Caffeine.newBuilder().maximumSize(MAX_CLEARED).executor(Runnable::run).build();
+
+  FormerOwnerFence(StorageDriver driver, boolean hasDirectories) {
     this.driver = driver;
+    this.hasDirectories = hasDirectories;
   }
 
   /// Must succeed before the path is changed. Blocks.
   void protect(String path) throws DriverException {
-    var directory = PathValidator.parent(path);
+    if (hasDirectories) {
+      clearDirectory(PathValidator.parent(path));
+    } else if (cleared.getIfPresent(path) == null) {
+      driver.abortForeignUploads(path, Duration.ofNanos(System.nanoTime() - startNanos));
+      cleared.put(path, true);
+    }
+  }
+
+  private void clearDirectory(String directory) throws DriverException {
     if (cleared.getIfPresent(directory) != null) {
       return;
     }

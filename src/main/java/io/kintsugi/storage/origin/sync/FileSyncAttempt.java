@@ -122,7 +122,7 @@ final class FileSyncAttempt {
       StorageDriver.AssembleHandle file, List<Piece> pieces, SyncObserver observer) {
     return origin
         .run(() -> {
-          file.flush();
+          origin.prepareToPublish(file);
           return Optional.ofNullable(file.openStaged());
         })
         .compose(staged ->
