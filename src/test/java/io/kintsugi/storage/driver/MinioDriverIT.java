@@ -7,6 +7,7 @@ import io.kintsugi.storage.driver.s3.S3Driver;
 import io.kintsugi.testing.S3SettingsBuilder;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.time.Duration;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -47,6 +48,17 @@ class MinioDriverIT extends S3ServerConformance {
       }
       assertThat(checked.sizeOf("big")).isEqualTo(6 << 20);
     }
+  }
+
+  @Test
+  void uploadThatBeganAfterTheTakeoverIsNotAborted() throws Exception {
+    driver.createRoot();
+    try (var other = newDriverForSameRoot();
+        var file = stageRevocable(other, "k", 3)) {
+      driver.abortForeignUploads("k", Duration.ofMinutes(1));
+      file.publish();
+    }
+    assertThat(driver.sizeOf("k")).isEqualTo(3);
   }
 
   @Override

@@ -160,14 +160,13 @@ abstract class S3ServerConformance extends DriverConformance {
 
       assertThatThrownBy(late::publish).isInstanceOf(DriverException.class);
       assertThat(next.readSmall("k", 10)).asString(UTF_8).isEqualTo("same");
-      next.abortForeignUploads("k2", Duration.ofMinutes(1));
       neighbour.publish();
       own.publish();
       assertThat(next.sizeOf("k")).isEqualTo(sizeBytes);
     }
   }
 
-  private static StorageDriver.ReplaceHandle stageRevocable(
+  static StorageDriver.ReplaceHandle stageRevocable(
       StorageDriver owner, String name, int sizeBytes) throws DriverException {
     var file = owner.createReplacing(name, sizeBytes);
     file.write(ByteBuffer.allocate(sizeBytes));
