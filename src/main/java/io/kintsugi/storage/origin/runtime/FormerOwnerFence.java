@@ -8,6 +8,7 @@ import io.kintsugi.storage.driver.TempFileCleanup;
 import io.kintsugi.storage.driver.TempFileNames;
 import io.kintsugi.storage.driver.support.PathValidator;
 import java.time.Duration;
+import java.util.function.LongSupplier;
 
 /// Keeps a former owner of a shared origin from replacing or removing a newer file.
 ///
@@ -22,15 +23,18 @@ final class FormerOwnerFence {
 
   private final StorageDriver driver;
   private final boolean hasDirectories;
-  private final long startNanos = System.nanoTime();
+  private final LongSupplier nanos;
+  private final long startNanos;
 
   /// Directories, or the keys of an object store.
   private final Cache<String, Boolean> cleared =
       Caffeine.newBuilder().maximumSize(MAX_CLEARED).executor(Runnable::run).build();
 
-  FormerOwnerFence(StorageDriver driver, boolean hasDirectories) {
+  FormerOwnerFence(StorageDriver driver, boolean hasDirectories, LongSupplier nanos) {
     this.driver = driver;
     this.hasDirectories = hasDirectories;
+    this.nanos = nanos;
+    startNanos = nanos.getAsLong();
   }
 
   /// Must succeed before the path is changed. Blocks.
@@ -38,7 +42,7 @@ final class FormerOwnerFence {
     if (hasDirectories) {
       clearDirectory(PathValidator.parent(path));
     } else if (cleared.getIfPresent(path) == null) {
-      driver.abortForeignUploads(path, Duration.ofNanos(System.nanoTime() - startNanos));
+      driver.abortForeignUploads(path, Duration.ofNanos(nanos.getAsLong() - startNanos));
       cleared.put(path, true);
     }
   }

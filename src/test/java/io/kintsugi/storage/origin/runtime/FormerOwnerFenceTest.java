@@ -23,7 +23,7 @@ class FormerOwnerFenceTest {
     try (var driver = new LocalDriver(root);
         var own = driver.createReplacing("docs/report", 1)) {
       own.write(ByteBuffer.allocate(1));
-      var fence = new FormerOwnerFence(driver, true);
+      var fence = new FormerOwnerFence(driver, true, System::nanoTime);
       fence.protect("docs/report");
       fence.protect("missing/report");
       own.publish();
