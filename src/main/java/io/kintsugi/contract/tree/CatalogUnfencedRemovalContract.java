@@ -23,6 +23,8 @@ public final class CatalogUnfencedRemovalContract {
           ListUnfencedRemovals.class,
           UnfencedRemovals.class);
 
+  /// A removal that has begun.
+  ///
   /// @param path folded, so that it stands for all names that the share may confuse
   public record UnfencedRemoval(String id, String originId, String path, String node) {}
 

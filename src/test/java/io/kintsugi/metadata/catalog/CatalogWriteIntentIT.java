@@ -4,10 +4,6 @@ import static io.kintsugi.contract.catalog.CatalogLeaseContract.TREE_WRITER_LEAS
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract;
-import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract.UnfencedRemoval;
-import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract.ListUnfencedRemovals;
-import java.util.UUID;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.CheckLeaseEpoch;
@@ -22,6 +18,9 @@ import io.kintsugi.contract.tree.CatalogTreeContract.LoadTrees;
 import io.kintsugi.contract.tree.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract.FindTreeObjects;
+import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract;
+import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract.ListUnfencedRemovals;
+import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract.UnfencedRemoval;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.ClaimWriteIntents;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.IntentKind;

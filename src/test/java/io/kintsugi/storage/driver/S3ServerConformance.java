@@ -166,8 +166,8 @@ abstract class S3ServerConformance extends DriverConformance {
     }
   }
 
-  static StorageDriver.ReplaceHandle stageRevocable(
-      StorageDriver owner, String name, int sizeBytes) throws DriverException {
+  static StorageDriver.ReplaceHandle stageRevocable(StorageDriver owner, String name, int sizeBytes)
+      throws DriverException {
     var file = owner.createReplacing(name, sizeBytes);
     file.write(ByteBuffer.allocate(sizeBytes));
     file.flush();

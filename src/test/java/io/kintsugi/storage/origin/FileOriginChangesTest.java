@@ -6,17 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.contract.origin.OriginFileWriteContract.BeginFile;
-import io.kintsugi.contract.origin.OriginFileWriteContract.SealFile;
-import io.kintsugi.contract.origin.OriginFileWriteContract.PublishFile;
-import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract.UnfencedRemoval;
-import java.util.UUID;
-import java.util.concurrent.CopyOnWriteArrayList;
-import io.vertx.core.buffer.Buffer;
-import io.kintsugi.storage.driver.FakeS3;
-import io.kintsugi.storage.driver.s3.S3Driver;
-import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
-import io.kintsugi.storage.driver.support.FoldedNames;
 import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
@@ -25,21 +14,30 @@ import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileReadContract.HashFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFiles;
+import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.contract.origin.OriginFileWriteContract;
+import io.kintsugi.contract.origin.OriginFileWriteContract.BeginFile;
+import io.kintsugi.contract.origin.OriginFileWriteContract.PublishFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.RemoveFile;
+import io.kintsugi.contract.origin.OriginFileWriteContract.SealFile;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
 import io.kintsugi.contract.origin.OriginRole;
+import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract.UnfencedRemoval;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.FakeS3;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.local.LocalDriver;
+import io.kintsugi.storage.driver.s3.S3Driver;
+import io.kintsugi.storage.driver.support.FoldedNames;
 import io.kintsugi.storage.origin.config.DriverFactory;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
+import io.vertx.core.buffer.Buffer;
 import io.vertx.junit5.VertxExtension;
 import java.lang.foreign.Arena;
 import java.nio.channels.FileChannel;
@@ -48,7 +46,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -223,8 +221,7 @@ class FileOriginChangesTest {
 
   @Test
   void pathIsNotWrittenWhileAFormerOwnerMayRemoveIt() throws Exception {
-    fixture.unfencedRemovals.add(
-        new UnfencedRemoval("1", ID, FoldedNames.fold("k"), "paused"));
+    fixture.unfencedRemovals.add(new UnfencedRemoval("1", ID, FoldedNames.fold("k"), "paused"));
     fixture.with("clustered", true).start();
     createShare();
     Files.writeString(files.resolve("k"), "text");
@@ -266,7 +263,10 @@ class FileOriginChangesTest {
       var bucket = OriginDefinition.of(ID, OriginKind.S3, settings).toBuilder();
       fixture.request(
           OriginRegistryContract.CREATE_ORIGIN,
-          new CreateOrigin(bucket.role(OriginRole.FILES).build(), new OriginCredentials(Map.of("access_key", "a", "secret_key", "s")), null));
+          new CreateOrigin(
+              bucket.role(OriginRole.FILES).build(),
+              new OriginCredentials(Map.of("access_key", "a", "secret_key", "s")),
+              null));
 
       var stagingId = stage("k");
       var beforeLeaseCheck = changesOfK(server);

@@ -6,10 +6,10 @@ import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 
 import io.kintsugi.contract.tree.CatalogDirectoryTimeContract;
-import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract;
 import io.kintsugi.contract.tree.CatalogTreeContract;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract;
 import io.kintsugi.contract.tree.CatalogTreeVerificationContract;
+import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract;
 import io.kintsugi.contract.tree.TreeMaintenanceContract.SourceProgress;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;

@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Deletes an object with a presigned request, which expires by the server's clock. That stops a
 /// late request even if the server ignores `If-Match`, as MinIO does, or if a newer object has the
-/// same ETag. If the bucket refuses presigned requests, an ordinary one is dated back so far that it
-/// expires at the same time.
+/// same ETag. If the bucket refuses presigned requests, an ordinary one is dated back so far that
+/// it expires at the same time.
 ///
 /// It names no version, because that would destroy it and bring back the one before.
 final class S3ExpiringRemoval implements StorageDriver.ExpiringRemoval {

@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Aborts abandoned multipart uploads, which are invisible in listings but still billed,
-/// and which a paused client could still complete.
+/// Aborts abandoned multipart uploads, which are invisible in listings but still billed, and which
+/// a paused client could still complete.
 final class S3StaleUploadCleaner {
   private static final Logger LOG = LoggerFactory.getLogger(S3StaleUploadCleaner.class);
   private static final int MAX_PAGES = 1000;
@@ -72,11 +72,10 @@ final class S3StaleUploadCleaner {
     }
   }
 
-  private static S3ClientRequest listRequest(String prefix, S3ResponseParser.@Nullable UploadListing previous) {
+  private static S3ClientRequest listRequest(
+      String prefix, S3ResponseParser.@Nullable UploadListing previous) {
     var request =
-        S3ClientRequest.of(HttpMethod.GET, "")
-            .withQuery("uploads", "")
-            .withQuery("prefix", prefix);
+        S3ClientRequest.of(HttpMethod.GET, "").withQuery("uploads", "").withQuery("prefix", prefix);
     return previous == null
         ? request
         : request

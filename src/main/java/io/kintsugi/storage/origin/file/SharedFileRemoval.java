@@ -20,8 +20,8 @@ import java.time.Duration;
 /// An object store gets a conditional request whose validity starts before the lease check and ends
 /// before a takeover. Elsewhere the file is renamed into a temporary directory that was created
 /// before the lease check, and that the next owner removes before it changes anything beside it. A
-/// crash leaves that directory to the sweep of temporary files. If the share has no room
-/// for the directory, the catalog tells the next owner to leave the path alone.
+/// crash leaves that directory to the sweep of temporary files. If the share has no room for the
+/// directory, the catalog tells the next owner to leave the path alone.
 final class SharedFileRemoval {
   /// A node keeps its origins for at least six seconds after it stops: `OriginDirectory` claims
   /// them for eight seconds, every two.

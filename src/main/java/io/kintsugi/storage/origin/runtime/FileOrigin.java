@@ -90,7 +90,8 @@ public final class FileOrigin extends AbstractOrigin {
     var kind = liveConfig.kind();
     mounts = new NestedMounts(this, context);
     shared = config.clustered() && kind.isShared();
-    formerOwnerFence = shared ? new FormerOwnerFence(driver, kind != OriginKind.S3, env::nanos) : null;
+    formerOwnerFence =
+        shared ? new FormerOwnerFence(driver, kind != OriginKind.S3, env::nanos) : null;
     unfencedRemovals = new UnfencedRemovalGuard(this, context);
     pager = new DirectoryPager(driver, env::nanos);
     probeTimeout = () -> liveConfig.probeTimeout(config.checkTimeout());

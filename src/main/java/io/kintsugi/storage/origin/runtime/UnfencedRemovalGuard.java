@@ -4,17 +4,17 @@ import static io.kintsugi.contract.tree.CatalogUnfencedRemovalContract.BEGIN_UNF
 import static io.kintsugi.contract.tree.CatalogUnfencedRemovalContract.END_UNFENCED_REMOVAL;
 import static io.kintsugi.contract.tree.CatalogUnfencedRemovalContract.LIST_UNFENCED_REMOVALS;
 
-import io.kintsugi.storage.driver.support.FoldedNames;
 import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract.ListUnfencedRemovals;
 import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract.UnfencedRemoval;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.support.FoldedNames;
 import io.kintsugi.storage.origin.io.IoTask;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
-import java.util.List;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
