@@ -61,8 +61,8 @@ class DigestRewriteIT {
     }
   }
 
-  /// Gives the current objects the ETags and statistics that 1.0.0-rc.3 stored, and marks the
-  /// database as the migration does.
+  /// Gives the current objects the ETags, events and statistics that 1.0.0-rc.3 stored, and marks
+  /// the database as the migration does.
   private static void storePlainEtags(RunningNode node, NodeDatabase database) throws Exception {
     try (var store = new NodeS3Client(node.s3Url())) {
       for (var object : store.client().listObjectsV2(b -> b.bucket("digests")).contents()) {
@@ -72,6 +72,12 @@ class DigestRewriteIT {
             UPDATE version SET etag = '%1$s' WHERE version_id = (TABLE head)
             """
                 .formatted(object.eTag().replace("\"", ""), object.key()));
+        database.execute(
+            """
+            INSERT INTO notification_outbox (target, tenant, last_seq, size, events)
+            SELECT 'digests', 'former', least(min(last_seq), 0) - 1, 0, '{"etag":%s}' FROM notification_outbox
+            """
+                .formatted(object.eTag()));
       }
     }
     database.execute("ANALYZE; INSERT INTO digest_upgrade (seq) SELECT seq FROM change_sequence");

@@ -304,9 +304,6 @@ class CatalogDigestsIT {
 
   /// Stores the rows as 1.0.0-rc.3 did, and marks the database as the migration does.
   private static void storePlain(Set<SnapshotRow> rows, List<Change> changes) {
-    var update =
-        "UPDATE %1$s t SET (%2$s) = (SELECT %2$s FROM (SELECT p.*) plain)"
-            + " FROM json_populate_record(null::%1$s, $json$%4$s$json$) p WHERE t.%3$s = p.%3$s";
     var maps = "headers, metadata, attributes";
     for (var row : rows) {
       var columns =
@@ -316,7 +313,10 @@ class CatalogDigestsIT {
             default -> "etag";
           };
       var id = List.of("version", "object").contains(row.table()) ? "version_id" : "upload_id";
-      catalog.sql(update.formatted(row.table(), columns, id, row.rowJson()));
+      catalog.sql(
+          ("UPDATE %1$s t SET (%2$s) = (SELECT %2$s FROM (SELECT p.*) plain)"
+                  + " FROM json_populate_record(null::%1$s, $json$%4$s$json$) p WHERE t.%3$s = p.%3$s")
+              .formatted(row.table(), columns, id, row.rowJson()));
     }
     changes.forEach(change ->
         catalog.sql(

@@ -31,7 +31,6 @@ import java.util.concurrent.ConcurrentHashMap;
 public final class DigestCipher {
   static final String PREFIX = "d1.";
   private static final int KEY_ID_END = PREFIX.length() + 2 * Integer.BYTES;
-  private static final byte[] NO_ASSOCIATED_DATA = {};
 
   private final Path keyFile;
   private final Map<ClusterKey, AesSiv> ciphers = new ConcurrentHashMap<>();
@@ -83,8 +82,7 @@ public final class DigestCipher {
             .putLong(owner.getMostSignificantBits() ^ owner.getLeastSignificantBits())
             .put(bytes);
     try {
-      var ciphertext =
-          cipherOf(key).encryptDeterministically(plaintext.array(), NO_ASSOCIATED_DATA);
+      var ciphertext = cipherOf(key).encryptDeterministically(plaintext.array(), new byte[0]);
       return PREFIX
           + ClusterKey.formatId(key.keyId())
           + "."
@@ -103,7 +101,7 @@ public final class DigestCipher {
     }
     try {
       var ciphertext = Base64.getDecoder().decode(token.substring(KEY_ID_END + 1));
-      var plaintext = cipherOf(key).decryptDeterministically(ciphertext, NO_ASSOCIATED_DATA);
+      var plaintext = cipherOf(key).decryptDeterministically(ciphertext, new byte[0]);
       return new String(plaintext, Long.BYTES, plaintext.length - Long.BYTES, UTF_8);
     } catch (GeneralSecurityException e) {
       throw new IllegalArgumentException("Cannot decrypt digest: authentication failed", e);
