@@ -6,6 +6,7 @@ import io.kintsugi.common.config.NodeMode;
 import io.kintsugi.common.config.StartupException;
 import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.common.verticle.FeatureVerticle.NoSettings;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.ProcessIdentity;
 import io.kintsugi.core.Secret;
 import io.kintsugi.gateway.rest.RestVerticle;
@@ -127,6 +128,7 @@ record VerticleSettingsFactory(
         config.defaultSoftDeleteSeconds(),
         config.maxLockRetentionMillis(),
         config.s3Protocol().publicAcls(),
+        config.acceptedRisks().contains(Risk.WIDER_ACCESS),
         CatalogVerticle.Tuning.DEFAULT);
   }
 

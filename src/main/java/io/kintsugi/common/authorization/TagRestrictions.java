@@ -1,5 +1,6 @@
 package io.kintsugi.common.authorization;
 
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import io.kintsugi.core.Pure;
 import java.util.Collection;
 import java.util.HashMap;
@@ -11,6 +12,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// Compares sets of tags by what policies make of them, so that a restore undoes no restriction.
 ///
@@ -50,6 +52,37 @@ public final class TagRestrictions {
             byEffect.getOrDefault(true, List.of()));
     sharedKeys = keysOf(ranks.getFirst().stream());
     testedKeys = keysOf(ranks.stream().flatMap(List::stream));
+  }
+
+  /// Reduces a valid access policy to what this class reads: the effects and their conditions on
+  /// tags. Returns null if it has no such condition.
+  public static @Nullable String reduce(String policy) {
+    var root = BucketPolicyParser.readJson(policy);
+    var reduced = JsonNodeFactory.instance.objectNode();
+    if (root.has("Version")) {
+      reduced.set("Version", root.get("Version"));
+    }
+    var tests = reduced.putArray("Statement");
+    var statements = root.path("Statement");
+    for (var statement : statements.isArray() ? statements : List.of(statements)) {
+      var conditions = reduced.objectNode();
+      for (var operator : statement.path("Condition").properties()) {
+        for (var key : operator.getValue().properties()) {
+          if (ConditionKeys.normalize(key.getKey()).startsWith(ConditionKeys.EXISTING_TAG_PREFIX)) {
+            conditions.withObjectProperty(operator.getKey()).set(key.getKey(), key.getValue());
+          }
+        }
+      }
+      if (!conditions.isEmpty()) {
+        tests
+            .addObject()
+            .put("Effect", statement.path("Effect").asText())
+            .put("Action", "s3:GetObject")
+            .put("Resource", "*")
+            .set("Condition", conditions);
+      }
+    }
+    return tests.isEmpty() ? null : reduced.toString();
   }
 
   private static List<TagTest> testsOf(List<BucketPolicy> policies) {

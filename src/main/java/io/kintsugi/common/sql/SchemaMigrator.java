@@ -80,12 +80,14 @@ public final class SchemaMigrator {
   }
 
   /// Starts journaling newly declared tables, and fills them if a rebuild has restored their rows.
-  /// Runs after all migrations, because those rows may have columns that a later one adds.
+  /// Runs after all migrations, because those rows may have columns that a later one adds. Then it
+  /// upgrades the rows of earlier releases.
   private static void attachJournaledTables(PgConnectionConfig address) {
     try (var connection =
             DriverManager.getConnection(address.jdbcUrl(), address.user(), address.password());
         var statement = connection.createStatement()) {
       statement.execute("SELECT attach_journaled_tables()");
+      statement.execute("SELECT run_upgrade_steps()");
     } catch (SQLException failure) {
       throw describe(address, failure);
     }

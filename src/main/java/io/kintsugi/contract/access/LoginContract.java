@@ -220,7 +220,13 @@ public final class LoginContract {
   /// The content of a session token.
   ///
   /// @param revocationStamp that of the latest revocation when the key was issued
-  public record TemporaryKey(String secretKey, TemporaryKeyScope scope, long revocationStamp) {
+  /// @param tagTestsStored null in a key of 1.0.0-rc.3, whose policy restores and copies cannot
+  ///   heed. Such a key is refused if that tests tags
+  public record TemporaryKey(
+      String secretKey,
+      TemporaryKeyScope scope,
+      long revocationStamp,
+      @Nullable Boolean tagTestsStored) {
     @Override
     public String toString() {
       return "TemporaryKey[" + scope + "]";

@@ -111,6 +111,7 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
     var hostTokens =
         new HostTokenResolver(vertx, env.clock(), new HostTokenFiles(settings().dataDir()));
     var revocations = new TemporaryKeyRevocations(env, db);
+    var tagTests = new SessionTagTests(db, journal);
     var resolver =
         new CredentialResolver(
             credentials, identities, index, issuer, fencedAccess, hostTokens, revocations);
@@ -161,7 +162,8 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
               new PasswordHandler(
                   vertx, env, passwords, lineage, users, logins, sessionCodec, resolver),
               new ExternalLoginHandler(oidc, db, logins, sessionCodec),
-              new TemporaryKeyCodec(sealed, issuer, revocations, identities, fencedAccess));
+              new TemporaryKeyCodec(
+                  sealed, issuer, revocations, tagTests, identities, fencedAccess));
           bus.handle(
               LoginContract.REVOKE_TEMPORARY_KEYS, journal.journaled(handler::revokeTemporaryKeys));
           bus.handle(AccessContract.CREATE_USER, journal.journaled(users::create));
@@ -257,7 +259,9 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
           new PeriodicJob(
                   env,
                   TaskKind.CREDENTIAL_PURGE,
-                  () -> ClockGuard.run(env, now -> purge(credentials, sessions, revocations, now)))
+                  () ->
+                      ClockGuard.run(
+                          env, now -> purge(credentials, sessions, revocations, tagTests, now)))
               .every(PURGE_INTERVAL)
               .withBackoff()
               .start();
@@ -390,8 +394,10 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
       CredentialRepository credentials,
       BrowserSessionHandler sessions,
       TemporaryKeyRevocations revocations,
+      SessionTagTests tagTests,
       Instant now) {
     return Future.join(
+        tagTests.removeExpiredBefore(now),
         credentials.removeExpiredBefore(now.minus(EXPIRED_CREDENTIAL_RETENTION)),
         sessions.removeExpiredBefore(now.minus(ENDED_SESSION_RETENTION)),
         revocations.removeObsolete(now));

@@ -10,23 +10,25 @@ import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 
 /// Issues and opens temporary S3 keys. The session token is the key's secret and scope, encrypted
-/// with the cluster key and bound to the access key. It needs no storage, so it works on every node
-/// and after a restart, and no number of keys can fill the database or the journal.
+/// with the cluster key and bound to the access key. The key is not stored, so it works on every
+/// node and after a restart, and no number of keys can fill the database or the journal.
 record TemporaryKeyCodec(
     SealedRecords sealed,
     CredentialIssuer issuer,
     TemporaryKeyRevocations revocations,
+    SessionTagTests tagTests,
     IdentityRepository identities,
     FencedAccess fencedAccess) {
   private static final String PURPOSE = "temporary-key/";
 
   Future<IssuedTemporaryKey> issue(TemporaryKeyScope scope) {
     fencedAccess.requireS3KeysUsable();
-    return revocations
-        .latestStamp()
+    return tagTests
+        .record(scope)
+        .compose(_ -> revocations.latestStamp())
         .map(stamp -> {
           var accessKey = issuer.newTemporaryAccessKey();
-          var key = new TemporaryKey(issuer.newSecret(), scope, stamp);
+          var key = new TemporaryKey(issuer.newSecret(), scope, stamp, true);
           return new IssuedTemporaryKey(
               accessKey, key.secretKey(), sealed.seal(PURPOSE + accessKey, key));
         });
@@ -37,6 +39,9 @@ record TemporaryKeyCodec(
         sealed
             .open(PURPOSE + ref.accessKey(), ref.sessionToken(), TemporaryKey.class)
             .orElseThrow(TemporaryKeyCodec::invalid);
+    if (key.tagTestsStored() == null && SessionTagTests.testsOf(key.scope()) != null) {
+      throw invalid();
+    }
     fencedAccess.requireS3KeysUsable();
     return revocations
         .isRevoked(ref.accessKey(), key)

@@ -19,6 +19,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.metadata.catalog.bucket.BucketRepository;
 import io.kintsugi.metadata.catalog.bucket.CatalogBucketHandlers;
 import io.kintsugi.metadata.catalog.bucket.ClosedBucketLog;
+import io.kintsugi.metadata.catalog.bucket.EarlierPublicAcls;
 import io.kintsugi.metadata.catalog.bucket.IgnoredAclSweep;
 import io.kintsugi.metadata.catalog.changelog.CatalogFence;
 import io.kintsugi.metadata.catalog.changelog.ChangeLogRepository;
@@ -78,6 +79,7 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
   /// @param originCount determines the default bucket layout
   /// @param graceMillis how long deleted data is retained
   /// @param publicAcls whether public ACLs apply in buckets whose owner has not decided that
+  /// @param keepEarlierPublicAcls whether that includes those from before format 5
   public record Settings(
       PgConnectionConfig database,
       Path clusterKeyFile,
@@ -91,6 +93,7 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
       long defaultSoftDeleteSeconds,
       long maxLockRetentionMillis,
       boolean publicAcls,
+      boolean keepEarlierPublicAcls,
       @JsonUnwrapped Tuning tuning) {}
 
   /// The settings that only `verticles.json` changes.
@@ -322,6 +325,10 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
         .onSuccess(
             _ -> env.awaitNodeStart().onSuccess(_ -> ExtraEntryRecount.start(databases, env)))
         .compose(_ -> startUpkeep(db, integrity))
+        .compose(_ ->
+            settings().publicAcls()
+                ? EarlierPublicAcls.start(db, env, settings().keepEarlierPublicAcls()).mapEmpty()
+                : Future.succeededFuture())
         .compose(_ -> env.bus().registered())
         .onSuccess(_ -> {
           env.awaitNodeStart().onSuccess(_ -> DigestUpgrade.start(databases, env));

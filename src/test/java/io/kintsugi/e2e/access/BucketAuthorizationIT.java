@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.tuple;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.model.object.FormerAccess;
+import io.kintsugi.e2e.support.LoginClient;
 import io.kintsugi.e2e.support.NodeDatabase;
 import io.kintsugi.e2e.support.NodeLogs;
 import io.kintsugi.e2e.support.NodeS3Client;
@@ -19,6 +20,8 @@ import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.net.URI;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -334,6 +337,44 @@ class BucketAuthorizationIT {
         """
             .formatted(tag);
     return createKey(JsonObject.of("user", "bob", "grants", grants, "policy", policy));
+  }
+
+  @Test
+  void restoreAndCopyHeedTagsThatOnlyATemporaryKeyTests() throws Exception {
+    var temporary = assumeRoleThatIsDenied("level", bucket);
+    assumeRoleThatIsDenied("color", bucket + "-other");
+    put(ann, "overwritten", _ -> {});
+    put(ann, "retagged", _ -> {});
+    put(ann, "harmless", r -> r.tagging("color=secret"));
+    var request = JsonObject.of("to", retainFromNow());
+    var other = RequestBody.fromString("other");
+    ann.putObject(r -> r.bucket(bucket).key("overwritten").tagging("level=secret"), other);
+    put(ann, "retagged", r -> r.tagging("level=secret"));
+
+    assertThat(List.of(copyPart("retagged", null), copyPart("harmless", null)))
+        .containsExactly(DENIED, OK);
+    restore(request);
+
+    assertThat(Stream.of("overwritten", "retagged", "harmless").map(key -> read(temporary, key)))
+        .containsExactly(DENIED, DENIED, OK);
+  }
+
+  private S3Client assumeRoleThatIsDenied(String tag, String granted) throws Exception {
+    var grants = JsonObject.of(granted, "read");
+    var key = admin("POST", "/api/v1/keys", JsonObject.of("user", "bob", "grants", grants));
+    var parent =
+        AwsBasicCredentials.create(key.getString("access_key"), key.getString("secret_key"));
+    var policy =
+        """
+        {"Statement": [{"Effect": "Allow", "Action": "s3:*", "Resource": "*"},
+          {"Effect": "Deny", "Action": "s3:GetObject", "Resource": "*",
+           "Condition": {"StringEquals": {"s3:ExistingObjectTag/%s": "secret"}}}]}
+        """
+            .formatted(tag);
+    var form = "Action=AssumeRole&Policy=" + URLEncoder.encode(policy, StandardCharsets.UTF_8);
+    var login = new LoginClient(node);
+    clients.add(login.s3(login.callSts(parent, form, form)));
+    return clients.getLast().client();
   }
 
   @Test

@@ -15,9 +15,11 @@ import io.kintsugi.common.authorization.BucketAccessRules;
 import io.kintsugi.common.authorization.HostTokenFiles;
 import io.kintsugi.common.authorization.S3Action;
 import io.kintsugi.common.checksum.Digests;
+import io.kintsugi.common.encryption.SealedRecords;
 import io.kintsugi.common.sql.PgConnectionConfig;
 import io.kintsugi.common.sql.TestPostgres;
 import io.kintsugi.common.verticle.FeatureVerticle;
+import io.kintsugi.common.verticle.ProcessKeyRings;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.AuditEntry;
 import io.kintsugi.contract.access.AccessContract.AuditPage;
@@ -76,6 +78,7 @@ import io.kintsugi.contract.access.LoginContract.ParentKey;
 import io.kintsugi.contract.access.LoginContract.PasswordLogin;
 import io.kintsugi.contract.access.LoginContract.RevokeTemporaryKeys;
 import io.kintsugi.contract.access.LoginContract.SetPassword;
+import io.kintsugi.contract.access.LoginContract.TemporaryKey;
 import io.kintsugi.contract.access.LoginContract.TemporaryKeyRef;
 import io.kintsugi.contract.access.LoginContract.TemporaryKeyScope;
 import io.kintsugi.contract.access.LoginFailure;
@@ -1157,6 +1160,50 @@ class AccessVerticleIT {
     assertFails(
         FailureCode.UNAVAILABLE,
         () -> client.request(LoginContract.OPEN_TEMPORARY_KEY, ofConfiguredKey));
+  }
+
+  @Test
+  void tagTestsOfSessionPoliciesAreJournaledSharedAndLimited() throws SQLException {
+    var first = testingTag("a", "secret");
+    catalog.setJournalReachable(false);
+    assertFails(
+        FailureCode.TIMEOUT, () -> client.request(LoginContract.ISSUE_TEMPORARY_KEY, first));
+    catalog.setJournalReachable(true);
+    client.request(LoginContract.ISSUE_TEMPORARY_KEY, testingTag("b", "secret"));
+    assertThat(query(database, "SELECT count(*) FROM find_key_tag_policies('any', '')"))
+        .isEqualTo("1");
+    query(
+        database,
+        "INSERT INTO access.session_tag_test SELECT user_name, n, parent, groups, policy, expires"
+            + " FROM access.session_tag_test, generate_series(2, %d) n"
+                .formatted(SessionTagTests.MAX_PER_USER));
+
+    client.request(LoginContract.ISSUE_TEMPORARY_KEY, testingTag("c", "secret"));
+    var other = testingTag("a", "other");
+    assertFails(
+        FailureCode.QUOTA_EXCEEDED, () -> client.request(LoginContract.ISSUE_TEMPORARY_KEY, other));
+  }
+
+  @Test
+  void temporaryKeyOfTheFormerReleaseEndsIfItsPolicyTestsTags() throws IOException {
+    var sealed = new SealedRecords(ProcessKeyRings.get(data.resolve("key")));
+    var plain = new TemporaryKeyScope("admin", new ParentKey("root", ""), null, null, FAR_EXPIRY);
+
+    assertThat(
+            Stream.of(plain, testingTag("a", "secret"))
+                .map(scope -> sealed.seal("temporary-key/K", new TemporaryKey("s", scope, 0, null)))
+                .map(token -> opens(new TemporaryKeyRef("K", token))))
+        .containsExactly(true, false);
+  }
+
+  private static TemporaryKeyScope testingTag(String bucket, String value) {
+    var policy =
+        """
+        {"Statement": {"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::%s/*",
+         "Condition": {"StringNotEquals": {"S3:existingObjectTag/class": "%s"}}}}
+        """
+            .formatted(bucket, value);
+    return new TemporaryKeyScope("admin", new ParentKey("root", ""), null, policy, FAR_EXPIRY);
   }
 
   private TemporaryKeyRef issueTemporary(String parent) {

@@ -129,6 +129,7 @@ public final class CatalogFixture implements AutoCloseable {
             /* defaultSoftDeleteSeconds= */ 0,
             /* maxLockRetentionMillis= */ 0,
             /* publicAcls= */ true,
+            /* keepEarlierPublicAcls= */ false,
             tuning);
     await(
         vertx.deployVerticle(

@@ -72,6 +72,8 @@ public final class BucketDocumentRepository {
                CASE WHEN octet_length(d.content) <= $3 OR d.kind = ANY($2) THEN d.content END AS text,
                CASE WHEN d.kind = 'acl' THEN split_part(substr(d.content, 1, 300), ';', 1) END AS owner_name
           FROM owner LEFT JOIN bucket_document d ON d.bucket = n.name
+        UNION ALL SELECT 'public-access-block', NULL, 0, '%s', NULL
+          FROM owner, undecided_public_acl u WHERE u.name = n.name
         UNION ALL (
           SELECT 'lifecycle', p.rules_digest, octet_length(p.json),
                  CASE WHEN 'lifecycle' = ANY($2) THEN (p.json::jsonb - 'document')::text END, NULL
@@ -80,7 +82,8 @@ public final class BucketDocumentRepository {
              AND p.name IN ('retention', 'retention/' || n.name)
            ORDER BY p.name DESC LIMIT 1)) found
        WHERE require_bucket(n.name)
-      """;
+      """
+          .formatted(PublicAccessBlock.INITIAL);
 
   private static final String FIND_PUBLIC =
       """

@@ -29,7 +29,9 @@ record DerivedDocuments(RuntimeEnvironment env, boolean publicAcls) {
       """
       SELECT kind, content FROM bucket_document WHERE bucket = $1 AND require_bucket($1)
          AND kind IN ('public-access-block', 'ownership', 'acl-generation', 'restored')
-      """;
+      UNION ALL SELECT 'public-access-block', '%s' FROM undecided_public_acl WHERE name = $1
+      """
+          .formatted(PublicAccessBlock.INITIAL);
 
   /// Returns the changes that a request amounts to. They are in an order in which a journal that
   /// ends between them opens nothing. Call it before any other lock is taken.

@@ -25,19 +25,7 @@ public final class IgnoredAclSweep {
 
   /// Returns each bucket with its stored generation.
   private static final String FIND =
-      """
-      SELECT DISTINCT e.name, coalesce(g.content, '') FROM (
-        SELECT name, public_acl_stamp(attributes) FROM version JOIN bucket USING (bucket_id)
-         WHERE version.deleted_seq IS NULL AND public_acl_stamp(attributes) IS NOT NULL
-        UNION SELECT name, public_acl_stamp(attributes) FROM upload JOIN bucket USING (bucket_id)
-         WHERE upload.state = 'open'
-        UNION SELECT bucket, public_acl_stamp(jsonb_build_object('acl', split_part(content, ';', 2)))
-          FROM bucket_document WHERE kind = 'acl') e (name, stamp)
-        LEFT JOIN bucket_document g ON g.bucket = e.name AND g.kind = 'acl-generation'
-       WHERE stamp = coalesce('@' || nullif(g.content, '0'), '') AND e.name IS NOT NULL
-         AND NOT EXISTS (SELECT FROM bucket_document WHERE bucket = e.name AND kind = 'public-access-block')
-         AND site_write_fence(e.name) = 'OPEN'
-      """;
+      "SELECT name, generation FROM default_public_acl WHERE site_write_fence(name) = 'OPEN'";
 
   private IgnoredAclSweep() {}
 

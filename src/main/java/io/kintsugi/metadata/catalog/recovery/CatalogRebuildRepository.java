@@ -274,7 +274,9 @@ public final class CatalogRebuildRepository {
         db,
         request.epoch(),
         tx ->
-            JournaledTables.restore(tx)
+            // The rows of an older journal have missed the steps that this database has run.
+            Database.run(tx, "DELETE FROM upgrade_step")
+                .compose(_ -> JournaledTables.restore(tx))
                 .compose(_ -> Database.run(tx, RetentionPolicyRepository.DELETE_ORPHANED))
                 .compose(_ -> Database.run(tx, OriginDefinitionRepository.DELETE_ORPHANED))
                 .compose(_ -> EventCollector.resumeAfterRebuild(tx))
@@ -346,6 +348,7 @@ public final class CatalogRebuildRepository {
                         Database.run(tx, RecordedOriginRepository.MARK_RECOVERED),
                         Database.run(tx, "UPDATE change_sequence SET lineage = DEFAULT"),
                         Database.run(tx, "DELETE FROM rebuild"),
+                        Database.run(tx, "SELECT run_upgrade_steps()"),
                         Database.run(tx, "DELETE FROM site_position"),
                         MissingRowQuery.acceptCurrent(tx))))
         .compose(_ -> countContents());

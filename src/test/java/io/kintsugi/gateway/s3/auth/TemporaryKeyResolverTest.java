@@ -32,7 +32,7 @@ class TemporaryKeyResolverTest {
         time.bus()
             .handle(
                 LoginContract.OPEN_TEMPORARY_KEY,
-                _ -> Future.succeededFuture(new TemporaryKey("temporary", scope, 0)));
+                _ -> Future.succeededFuture(new TemporaryKey("temporary", scope, 0, true)));
         return new TemporaryKeyResolver(time, _ -> Future.succeededFuture(parent));
       });
 
