@@ -36,7 +36,12 @@ public final class CatalogLeaseContract {
       new RpcMethod<>(
           "catalog.call.check-lease-epoch.v1", CheckLeaseEpoch.class, EmptyResponse.class, 10_000);
 
-  public record CheckLeaseEpoch(String name, long epoch) {}
+  /// A check of a lease.
+  ///
+  /// @param owner if given, the check also fails once that origin has passed to another node
+  public record CheckLeaseEpoch(String name, long epoch, @Nullable OwnedOrigin owner) {}
+
+  public record OwnedOrigin(String originId, String node) {}
 
   /// Renews the holder's lease, or takes it if it is free or has expired.
   ///

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.CheckLeaseEpoch;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.OwnedOrigin;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.ReleaseLease;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.tree.CatalogTreeContract;
@@ -405,14 +406,26 @@ class CatalogWriteIntentIT {
   }
 
   @Test
+  void formerOwnerOfAnOriginFailsTheCheckOfTheCurrentEpoch() {
+    var check = CatalogLeaseContract.CHECK_LEASE_EPOCH;
+    var request = new CheckLeaseEpoch(TREE_WRITER_LEASE, 1, new OwnedOrigin("share", "a"));
+    catalog.sql("INSERT INTO origin_owner VALUES ('share', 'a', true, '{}', now())");
+    catalog.call(check, request);
+
+    catalog.sql("UPDATE origin_owner SET node = 'b'");
+
+    assertThatThrownBy(() -> catalog.call(check, request)).hasMessageContaining("taken over");
+  }
+
+  @Test
   void takeoverRefusesTheIntentsAndEpochOfThePreviousHolder() {
     var check = CatalogLeaseContract.CHECK_LEASE_EPOCH;
     catalog.call(CatalogLeaseContract.RELEASE_LEASE, new ReleaseLease(TREE_WRITER_LEASE, "node-1"));
-    catalog.call(check, new CheckLeaseEpoch(TREE_WRITER_LEASE, 1));
+    catalog.call(check, new CheckLeaseEpoch(TREE_WRITER_LEASE, 1, null));
 
-    catalog.call(check, new CheckLeaseEpoch(TREE_WRITER_LEASE, acquireLease("node-2")));
+    catalog.call(check, new CheckLeaseEpoch(TREE_WRITER_LEASE, acquireLease("node-2"), null));
 
-    assertThatThrownBy(() -> catalog.call(check, new CheckLeaseEpoch(TREE_WRITER_LEASE, 1)))
+    assertThatThrownBy(() -> catalog.call(check, new CheckLeaseEpoch(TREE_WRITER_LEASE, 1, null)))
         .hasMessageContaining("taken over");
     assertThatThrownBy(() -> open(1, IntentKind.DELETED, false, unobserved(null)))
         .hasMessageContaining("taken over");

@@ -220,6 +220,17 @@ class FileOriginChangesTest {
   }
 
   @Test
+  void formerOwnerCannotPublishWhatItStagedAfterTheTakeover() throws Exception {
+    fixture.with("clustered", true).start();
+    createShare();
+    fixture.takenOver = true;
+
+    FileSyncTest.assertFails(FailureCode.CONFLICT, () -> publish(stage("k")));
+
+    assertThat(files.resolve("k")).doesNotExist();
+  }
+
+  @Test
   void pathIsNotWrittenWhileAFormerOwnerMayRemoveIt() throws Exception {
     fixture.unfencedRemovals.add(new UnfencedRemoval("1", ID, FoldedNames.fold("k"), "paused"));
     fixture.with("clustered", true).start();

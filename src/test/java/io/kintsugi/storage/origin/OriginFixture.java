@@ -141,6 +141,7 @@ public final class OriginFixture {
   volatile boolean refuseSaves;
   volatile boolean journalRepairFails;
   public volatile long treeWriterEpoch = 1;
+  volatile boolean takenOver;
 
   final List<UnfencedRemoval> unfencedRemovals = new CopyOnWriteArrayList<>();
 
@@ -226,7 +227,8 @@ public final class OriginFixture {
       bus.handle(
           CatalogLeaseContract.CHECK_LEASE_EPOCH,
           request -> {
-            boolean current = request.epoch() == treeWriterEpoch;
+            boolean current =
+                request.epoch() == treeWriterEpoch && (request.owner() == null || !takenOver);
             return epochCheckGate.compose(_ ->
                 current
                     ? Future.succeededFuture(new EmptyResponse())

@@ -63,6 +63,6 @@ public final class CatalogClusterHandlers {
     dispatcher.handle(
         CatalogLeaseContract.CHECK_LEASE_EPOCH,
         IGNORE_FENCE,
-        request -> epochChecks.submit(request.epoch() + "/" + request.name(), request));
+        request -> epochChecks.submit(request.toString(), request));
   }
 }

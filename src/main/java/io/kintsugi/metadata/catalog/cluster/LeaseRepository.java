@@ -219,9 +219,19 @@ public final class LeaseRepository {
   }
 
   public static Future<EmptyResponse> checkEpoch(Database db, CheckLeaseEpoch request) {
+    var held = "SELECT FROM lease WHERE name = $1 AND epoch = $2";
+    var owner = request.owner();
+    if (owner == null) {
+      return db.query(held, request.name(), request.epoch())
+          .map(rows -> requireFound(rows.size(), request.name()));
+    }
     return db.query(
-            "SELECT FROM lease WHERE name = $1 AND epoch = $2", request.name(), request.epoch())
-        .map(rows -> requireFound(rows.size(), request.name()));
+            held + " AND EXISTS (SELECT FROM origin_owner WHERE origin_id = $3 AND node = $4)",
+            request.name(),
+            request.epoch(),
+            owner.originId(),
+            owner.node())
+        .map(rows -> requireFound(rows.size(), request.name() + " or origin"));
   }
 
   private static EmptyResponse requireFound(int rows, String name) {

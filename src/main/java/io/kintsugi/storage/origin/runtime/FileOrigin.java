@@ -6,6 +6,7 @@ import static io.kintsugi.contract.tree.CatalogTreeContract.SAVE_FILE_ROOT;
 import io.kintsugi.common.placement.OriginHardware;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.CheckLeaseEpoch;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.OwnedOrigin;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginFileReadContract;
@@ -427,11 +428,14 @@ public final class FileOrigin extends AbstractOrigin {
     }
   }
 
+  /// A former owner must fail here too, since it may have staged its change after the new owner
+  /// cleared the path.
   private Future<?> requireEpoch(String path, long epoch) {
+    var owner = shared ? new OwnedOrigin(id(), env.node()) : null;
     return env.bus()
         .request(
             CatalogLeaseContract.CHECK_LEASE_EPOCH,
-            new CheckLeaseEpoch(CatalogLeaseContract.TREE_WRITER_LEASE, epoch))
+            new CheckLeaseEpoch(CatalogLeaseContract.TREE_WRITER_LEASE, epoch, owner))
         .recover(cause ->
             Future.failedFuture(
                 KintsugiException.conflict(
