@@ -129,6 +129,6 @@ public final class KintsugiException extends RuntimeException {
   }
 
   public boolean is(FailureReason other) {
-    return reason() == other;
+    return other.toString().equals(detail(FailureReason.DETAIL_NAME));
   }
 }

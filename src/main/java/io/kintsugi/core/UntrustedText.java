@@ -29,7 +29,12 @@ public final class UntrustedText {
 
   /// Replaces the characters that could forge a log line or control a terminal with spaces.
   public static String printable(String text) {
-    return UNPRINTABLE.matcher(text).replaceAll(" ");
+    for (int i = 0; i < text.length(); i++) {
+      if (text.charAt(i) < ' ' || text.charAt(i) > '~') {
+        return UNPRINTABLE.matcher(text).replaceAll(" ");
+      }
+    }
+    return text;
   }
 
   /// Returns at most `maxChars` characters, without splitting a surrogate pair.

@@ -1,5 +1,6 @@
 package io.kintsugi.common.sigv4;
 
+import static io.kintsugi.common.checksum.Digests.hmacSha256;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.common.checksum.Digests;
@@ -64,10 +65,14 @@ public final class SigV4 {
     for (var name : signedHeaders) {
       var value = headers.apply(name);
       lines.append(name).append(':');
-      lines.append(value == null ? "" : SPACES.matcher(value.strip()).replaceAll(" ")).append('\n');
+      lines.append(value == null ? "" : collapseSpaces(value.strip())).append('\n');
     }
     return String.join(
         "\n", method, path, query, lines, String.join(";", signedHeaders), payloadHash);
+  }
+
+  private static String collapseSpaces(String text) {
+    return text.contains("  ") ? SPACES.matcher(text).replaceAll(" ") : text;
   }
 
   /// Encodes the parameters and sorts them by name, then by value.
@@ -98,12 +103,12 @@ public final class SigV4 {
   }
 
   public static byte[] signingKey(String secretKey, String date, String region, String service) {
-    var dateKey = hmac(("AWS4" + secretKey).getBytes(UTF_8), date);
-    return hmac(hmac(hmac(dateKey, region), service), "aws4_request");
+    var dateKey = hmacSha256(("AWS4" + secretKey).getBytes(UTF_8), date);
+    return hmacSha256(hmacSha256(hmacSha256(dateKey, region), service), "aws4_request");
   }
 
   public static String sign(byte[] signingKey, String stringToSign) {
-    return HexFormat.of().formatHex(hmac(signingKey, stringToSign));
+    return HexFormat.of().formatHex(hmacSha256(signingKey, stringToSign));
   }
 
   /// Percent-encodes everything except letters, digits, `-._~` and optionally `/`.
@@ -123,10 +128,5 @@ public final class SigV4 {
       }
     }
     return out.toString();
-  }
-
-  private static byte[] hmac(byte[] key, String text) {
-    var mac = Digests.newMac("HmacSHA256", key);
-    return mac.doFinal(text.getBytes(UTF_8));
   }
 }

@@ -50,7 +50,9 @@ public record RpcMethod<Q extends Record, A extends Record>(
 
   /// Removes bus addresses from a text for users, which may quote the failures that caused it.
   public static String redactAddresses(String text) {
-    return ADDRESS.matcher(text).replaceAll("an internal service (see /status/health)");
+    return text.contains(".call.")
+        ? ADDRESS.matcher(text).replaceAll("an internal service (see /status/health)")
+        : text;
   }
 
   /// Returns this method addressed to a specific target, such as an origin. Only the node that owns

@@ -1,7 +1,6 @@
 package io.kintsugi.core.bus;
 
 import io.kintsugi.core.FailureCode;
-import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.diagnostics.RequestWaits;
 import io.kintsugi.core.diagnostics.TraceContext;
@@ -342,7 +341,7 @@ public final class VertxMessageBus implements MessageBus {
           .addKeyValue("code", failure.code())
           .log("Request handler failed address={}", method.address());
     }
-    message.fail(failure.code().status(), JsonCodec.encodeToString(FailureBody.of(failure)));
+    message.reply(new FailureReply(failure));
   }
 
   private static KintsugiException translateFailure(RpcMethod<?, ?> method, Throwable cause) {
@@ -367,6 +366,9 @@ public final class VertxMessageBus implements MessageBus {
   }
 
   private static KintsugiException parseFailure(ReplyException reply) {
+    if (reply instanceof FailureReply local && !ALWAYS_JSON) {
+      return local.failure();
+    }
     var message = reply.getMessage();
     return FailureBody.parse(message == null ? "" : message);
   }

@@ -2,6 +2,8 @@ package io.kintsugi.core.diagnostics;
 
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -69,13 +71,15 @@ public final class RequestWaits {
 
   /// Returns the places with the longest waits, including open ones, in descending order.
   public synchronized Map<String, Long> longestMillis() {
+    var places = new ArrayList<Map.Entry<String, Long>>();
+    byPlace.forEach((place, stopwatch) -> places.add(Map.entry(place, stopwatch.millis())));
+    places.sort(Map.Entry.comparingByValue(Comparator.reverseOrder()));
     var longest = new LinkedHashMap<String, Long>();
-    byPlace.entrySet().stream()
-        .map(place -> Map.entry(place.getKey(), place.getValue().millis()))
-        .filter(place -> place.getValue() > 0)
-        .sorted(Map.Entry.<String, Long>comparingByValue().reversed())
-        .limit(MAX_REPORTED_PLACES)
-        .forEachOrdered(place -> longest.put(place.getKey(), place.getValue()));
+    for (var place : places) {
+      if (place.getValue() > 0 && longest.size() < MAX_REPORTED_PLACES) {
+        longest.put(place.getKey(), place.getValue());
+      }
+    }
     return longest;
   }
 }

@@ -21,6 +21,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -40,6 +41,9 @@ public final class RequestRecorder {
 
   /// A write waits this long for one slow disk before it goes on without it.
   private static final long SLOW_NANOS = Duration.ofMillis(200).toNanos();
+
+  private static final Set<String> CODES_QUOTING_THE_PATH =
+      Set.of("NOT_FOUND", "INVALID_REQUEST", "VALIDATION_ERROR");
 
   private final RuntimeEnvironment env;
   private final String protocol;
@@ -127,8 +131,7 @@ public final class RequestRecorder {
         var grants = lacksGrant ? " (grants of this credential: " + caller.grants() + ")" : "";
         // These errors repeat a part of the path, where a secret is no longer recognizable.
         boolean repeatsSecret =
-            code.matches("NOT_FOUND|INVALID_REQUEST|VALIDATION_ERROR")
-                && clean(request.path()).contains("/keys/***");
+            CODES_QUOTING_THE_PATH.contains(code) && clean(request.path()).contains("/keys/***");
         reason = repeatsSecret ? code : code + ": " + failure.text() + cause + grants;
         asksWhetherSignedIn =
             "getSession".equals(operation) && "missing".equals(failure.detail("token_status"));
@@ -145,9 +148,12 @@ public final class RequestRecorder {
     ///
     /// @param fields the `task`, `bucket` and `object`, as far as only the handler knows them
     public void logError(int status, String code, Throwable cause, Map<String, String> fields) {
+      if (status < 500) {
+        return;
+      }
       var kind = code + caller.isAnonymous();
       var throttle = errorThrottles.computeIfAbsent(kind, _ -> new LogThrottle(LOG, env::nanos));
-      if (status < 500 || !throttle.tryAcquire()) {
+      if (!throttle.tryAcquire()) {
         return;
       }
       var event = status == 500 ? LOG.atError().setCause(cause) : LOG.atWarn();

@@ -72,7 +72,7 @@ public sealed interface PayloadSigningMode {
       case "STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER" -> new Streaming(true, true);
       case "STREAMING-UNSIGNED-PAYLOAD-TRAILER" -> new Streaming(false, true);
       default -> {
-        if (text.matches("[0-9a-f]{64}")) {
+        if (Digests.isLowerCaseHex(text, 64)) {
           yield new Hashed(text);
         }
         throw text.startsWith("STREAMING-")

@@ -345,7 +345,7 @@ public record SigV4Signature(
     return SigV4.canonicalRequest(
         head.method(),
         path,
-        SigV4.canonicalQuery(params, sortValues),
+        head.params().isEmpty() ? "" : SigV4.canonicalQuery(params, sortValues),
         signedHeaders,
         head::header,
         payload);

@@ -26,7 +26,12 @@ public final class EncryptionHeaders {
 
   /// Returns whether the request has a header that starts with `prefix`.
   public static boolean hasAny(S3RequestHead head, String prefix) {
-    return head.headers().keySet().stream().anyMatch(name -> name.startsWith(prefix));
+    for (var name : head.headers().keySet()) {
+      if (name.startsWith(prefix)) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /// Returns whether the request discloses a customer key, valid or not.

@@ -1,6 +1,7 @@
 package io.kintsugi.gateway.s3.protocol;
 
 import io.kintsugi.core.Pure;
+import io.netty.handler.codec.DateFormatter;
 import java.nio.charset.StandardCharsets;
 import java.time.DateTimeException;
 import java.time.Instant;
@@ -8,6 +9,7 @@ import java.time.OffsetDateTime;
 import java.time.ZoneOffset;
 import java.time.ZonedDateTime;
 import java.time.format.DateTimeFormatter;
+import java.util.Date;
 import java.util.Locale;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -15,9 +17,6 @@ import org.jspecify.annotations.Nullable;
 /// Formats and validates HTTP header values.
 @Pure
 public final class HttpHeaderFormat {
-  private static final DateTimeFormatter DATE =
-      DateTimeFormatter.ofPattern("EEE, dd MMM uuuu HH:mm:ss 'GMT'", Locale.ROOT)
-          .withZone(ZoneOffset.UTC);
 
   private static final Pattern NAME = Pattern.compile("[\\w!#$%&'*+.^`|~-]+");
 
@@ -27,7 +26,7 @@ public final class HttpHeaderFormat {
   private HttpHeaderFormat() {}
 
   public static String formatDate(Instant instant) {
-    return DATE.format(instant);
+    return DateFormatter.format(Date.from(instant));
   }
 
   /// Rejects an `x-amz-*` or `response-*` query parameter that would not be a valid header.

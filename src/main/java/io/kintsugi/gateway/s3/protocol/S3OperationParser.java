@@ -2,10 +2,12 @@ package io.kintsugi.gateway.s3.protocol;
 
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.notification.EventFilter;
 import io.kintsugi.core.Pure;
 import java.util.Set;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// Determines the [S3Operation] of a request from its method, path and query.
@@ -84,6 +86,8 @@ public final class S3OperationParser {
 
   private static final Set<String> VERSION_STATE_RESOURCES =
       Set.of("tagging", "retention", "legal-hold");
+
+  private static final Pattern COUNT = Pattern.compile("\\d{1,10}");
 
   private S3OperationParser() {}
 
@@ -387,7 +391,7 @@ public final class S3OperationParser {
     if (text == null || text.isEmpty()) {
       return defaultValue;
     }
-    if (!text.matches("\\d{1,10}") || Long.parseLong(text) > Integer.MAX_VALUE) {
+    if (!COUNT.matcher(text).matches() || Long.parseLong(text) > Integer.MAX_VALUE) {
       throw S3GatewayException.invalidArgument(
           "Argument " + name + " must be an integer between 0 and " + Integer.MAX_VALUE + ".",
           name,
@@ -408,7 +412,7 @@ public final class S3OperationParser {
 
   private static String parseUploadId(S3RequestHead head) {
     var id = head.param("uploadId");
-    if (id == null || !id.matches("[0-9a-f]{32}")) {
+    if (id == null || !Digests.isLowerCaseHex(id, 32)) {
       throw S3GatewayException.of(S3ErrorCode.NO_SUCH_UPLOAD);
     }
     return id;

@@ -73,24 +73,15 @@ public record S3RequestHead(
 
   /// Header values arrive with one byte per char. Decodes them as UTF-8 if they are valid.
   private static String decodeHeaderValue(String value) {
-    var bytes = value.getBytes(StandardCharsets.ISO_8859_1);
-    if (isAscii(bytes)) {
+    if (UriEncoding.isAscii(value)) {
       return value;
     }
+    var bytes = value.getBytes(StandardCharsets.ISO_8859_1);
     try {
       return StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
     } catch (CharacterCodingException e) {
       return value;
     }
-  }
-
-  private static boolean isAscii(byte[] bytes) {
-    for (byte b : bytes) {
-      if (b < 0) {
-        return false;
-      }
-    }
-    return true;
   }
 
   public @Nullable String header(String name) {

@@ -20,7 +20,9 @@ public final class TokenRedactor {
 
   /// Also hides the other secrets that end up in a request's path by mistake.
   public static String redactPath(@Nullable String text) {
-    return IN_PATH.matcher(redact(text)).replaceAll("$1***");
+    var path = redact(text);
+    boolean mayMatch = path.contains("=") || path.contains("%") || path.contains("/keys/");
+    return mayMatch ? IN_PATH.matcher(path).replaceAll("$1***") : path;
   }
 
   public static String redact(@Nullable String text) {
