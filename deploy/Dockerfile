@@ -23,10 +23,11 @@ RUN apt-get update \
 COPY --from=unpack /opt/kintsugi /opt/kintsugi
 RUN install -t /usr/local/bin /opt/kintsugi/deploy/container/kintsugi /opt/kintsugi/deploy/container/mc \
     && for name in minio docker-entrypoint.sh; do ln -s /usr/local/bin/kintsugi "/usr/bin/$name"; done
-RUN timeout -k 10 300 bash /opt/kintsugi/deploy/create-class-cache \
+RUN /opt/kintsugi/bin/kintsugi class-cache \
     || echo "warning: the image has no class cache, so it will start more slowly"
 
-ENV KINTSUGI_DATA=/var/lib/kintsugi
+# A class cache that a container creates would be lost with it.
+ENV KINTSUGI_DATA=/var/lib/kintsugi KINTSUGI_NO_BUILD=1
 # The entry point changes from root to the node's user, unless the container is given one.
 WORKDIR /var/lib/kintsugi
 VOLUME /var/lib/kintsugi /data

@@ -15,4 +15,7 @@ RUN apt-get update \
     && useradd --no-log-init --uid 10001 --gid 10001 --home-dir /var/lib/kintsugi \
         --shell /usr/sbin/nologin kintsugi
 COPY --from=unpack /opt/kintsugi /opt/kintsugi
+RUN /opt/kintsugi/bin/kintsugi class-cache \
+    || echo "warning: the image has no class cache, so it will start more slowly"
+ENV KINTSUGI_NO_BUILD=1
 ENTRYPOINT ["bash", "/opt/kintsugi/deploy/cluster/run-machine"]

@@ -15,6 +15,7 @@
       <fileMode>0644</fileMode>
       <directoryMode>0755</directoryMode>
       <includes>
+        <include>bin/class-cache.sh</include>
         <include>bin/jdk.sh</include>
         <include>bin/minio.sh</include>
         <include>bin/*.options</include>

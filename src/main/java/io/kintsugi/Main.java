@@ -76,7 +76,18 @@ public final class Main {
     return runNode(
         checkOnly ? NodeCommands.CONFIG_CHECK : command.equals("serve") ? "serve" : "dev",
         List.of(args).subList(commandWords, args.length),
-        ServerFiles.NONE);
+        System.getenv(),
+        ServerFiles.NONE,
+        _ -> awaitExit());
+  }
+
+  /// What the main thread does while the node serves. The node stops when that returns.
+  interface WhileServing {
+    void run(KintsugiNode node) throws InterruptedException;
+  }
+
+  private static void awaitExit() throws InterruptedException {
+    new CountDownLatch(1).await();
   }
 
   private static int runOnVolumes(String[] args) throws InterruptedException {
@@ -87,10 +98,16 @@ public final class Main {
       System.err.println("kintsugi: " + e.getMessage());
       return e instanceof CommandLine.ParameterException ? 2 : 1;
     }
-    return runNode("serve", start.serveArguments(), start.files());
+    return runNode(
+        "serve", start.serveArguments(), System.getenv(), start.files(), _ -> awaitExit());
   }
 
-  private static int runNode(String command, List<String> args, ServerFiles serverFiles)
+  static int runNode(
+      String command,
+      List<String> args,
+      Map<String, String> env,
+      ServerFiles serverFiles,
+      WhileServing whileServing)
       throws InterruptedException {
     var commandLine = NodeCommands.parser(command);
     NodeOptions options = commandLine.getCommand();
@@ -107,16 +124,16 @@ public final class Main {
       if (command.equals(NodeCommands.CONFIG_CHECK)) {
         boolean offline =
             commandLine.getParseResult().hasMatchedOption(NodeCommands.OFFLINE_OPTION);
-        return ConfigChecker.run(options.resolve(System.getenv()), offline, System.out) ? 0 : 1;
+        return ConfigChecker.run(options.resolve(env), offline, System.out) ? 0 : 1;
       }
-      var config = StartupPrerequisites.resolveConfig(() -> options.resolve(System.getenv()));
+      var config = StartupPrerequisites.resolveConfig(() -> options.resolve(env));
       StoreGuard.requireCurrentFormat(config, /* everyDisk= */ false);
       config.requireDisks();
       DataDirectoryLock.requireOwnerIfRoot(config.dataDir(), System.getProperty("user.name"));
       ConfigChecker.requireUsableDiskAtFirstStart(config);
       MinioDriveCheck.checkFirstStart(config);
-      exitWithParent(System.getenv());
-      serve(options, config, commandLine, serverFiles);
+      exitWithParent(env);
+      serve(config, commandLine, env, serverFiles, whileServing);
       return 0;
     } catch (ClusterKeyException e) {
       System.err.println("kintsugi: " + e.getMessage());
@@ -148,7 +165,7 @@ public final class Main {
       System.err.println("kintsugi: " + e.getMessage());
       return e instanceof CommandLine.ParameterException ? 2 : 1;
     }
-    new CountDownLatch(1).await();
+    awaitExit();
     return 0;
   }
 
@@ -186,8 +203,13 @@ public final class Main {
   }
 
   private static void serve(
-      NodeOptions options, NodeConfig config, CommandLine commandLine, ServerFiles serverFiles)
+      NodeConfig config,
+      CommandLine commandLine,
+      Map<String, String> env,
+      ServerFiles serverFiles,
+      WhileServing whileServing)
       throws InterruptedException {
+    NodeOptions options = commandLine.getCommand();
     var startupFiles = new StartupFiles(config, serverFiles.translated());
     LoggingConfigurator.apply(config.node(), config.logFormat(), config.logLevels());
     CrashPoint.armed()
@@ -196,18 +218,19 @@ public final class Main {
     // Register the hook first, so an interrupted startup does not leave PostgreSQL running.
     var started = new CompletableFuture<KintsugiNode>();
     var cancelled = Promise.<Void>promise();
-    Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(started, cancelled), "stop"));
+    var hook = new Thread(() -> stop(started, cancelled), "stop");
+    Runtime.getRuntime().addShutdownHook(hook);
     // A reload that is requested during startup waits for it.
     var reloader =
-        started.thenApply(node ->
-            new ConfigReloader(node, config, () -> options.resolve(System.getenv()), startupFiles));
+        started.thenApply(
+            node -> new ConfigReloader(node, config, () -> options.resolve(env), startupFiles));
     // In development mode, SIGHUP keeps its meaning: closing the terminal stops the node.
     if (config.mode() == NodeMode.SERVE) {
       ConfigReloader.onHangup(() -> {
         var _ = reloader.thenAccept(ConfigReloader::reload);
       });
     }
-    var watchedFile = options.watchedFile(System.getenv());
+    var watchedFile = options.watchedFile(env);
     // Read before the start, so that a change during it is not missed.
     var versions = watchedFile.map(file -> ConfigReloader.readVersions(file, config));
     KintsugiNode node;
@@ -242,7 +265,9 @@ public final class Main {
     node.url("s3").ifPresent(url -> readyLine.append(" s3=").append(url));
     CrashPoint.markServing();
     System.out.println(readyLine);
-    new CountDownLatch(1).await();
+    whileServing.run(node);
+    Runtime.getRuntime().removeShutdownHook(hook);
+    stop(started, cancelled);
   }
 
   private static String recoverCommand(String words, CommandLine serve) {

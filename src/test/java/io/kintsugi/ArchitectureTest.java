@@ -176,7 +176,10 @@ class ArchitectureTest {
     assertThat(groups).hasSizeLessThanOrEqualTo(10);
     assertThat(Path.of("src/main/java/io/kintsugi").toFile().list())
         .containsExactlyInAnyOrderElementsOf(
-            Stream.concat(groups.stream(), Stream.of("Main.java", "package-info.java")).toList());
+            Stream.concat(
+                    groups.stream(),
+                    Stream.of("Main.java", "NodeTrainingRun.java", "package-info.java"))
+                .toList());
   }
 
   @Test

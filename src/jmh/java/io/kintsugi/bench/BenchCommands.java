@@ -72,4 +72,13 @@ final class BenchCommands {
       return false;
     }
   }
+
+  /// Lays this build out as a release that has no class caches yet, and returns its launcher.
+  static String installWithoutCaches(Path home) throws Exception {
+    run("cp", "-r", "bin", "verticles.json", Files.createDirectory(home).toString());
+    for (var name : List.of("kintsugi.jar", "lib")) {
+      Files.createSymbolicLink(home.resolve(name), Path.of("target", name).toAbsolutePath());
+    }
+    return home + "/bin/kintsugi";
+  }
 }

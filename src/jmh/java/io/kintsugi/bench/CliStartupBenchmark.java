@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -19,7 +18,7 @@ import java.util.function.ToDoubleFunction;
 public final class CliStartupBenchmark {
   private record Timing(double wallSeconds, double cpuSeconds) {}
 
-  private record Variant(String name, String launcher, Path cacheHome, List<Timing> timings) {
+  private record Variant(String name, String launcher, List<Timing> timings) {
     double median(ToDoubleFunction<Timing> value) {
       return timings.stream().mapToDouble(value).sorted().toArray()[timings.size() / 2];
     }
@@ -30,26 +29,17 @@ public final class CliStartupBenchmark {
   public static void main(String[] args) throws Exception {
     int rounds = args.length > 0 ? Integer.parseInt(args[0]) : 21;
     var directory = Files.createTempDirectory("kintsugi-bench-cli-");
-    var cacheHome = directory.resolve("cache-home");
-    var noCache = directory.resolve("none");
+    var uncached = BenchCommands.installWithoutCaches(directory.resolve("release"));
     var variants = new ArrayList<Variant>();
     if (args.length > 1) {
-      variants.add(new Variant(args[1], args[1], noCache, new ArrayList<>()));
+      variants.add(new Variant(args[1], args[1], new ArrayList<>()));
     }
-    variants.add(new Variant("without class cache", "bin/kintsugi", noCache, new ArrayList<>()));
-    variants.add(new Variant("with class cache", "bin/kintsugi", cacheHome, new ArrayList<>()));
+    variants.add(new Variant("without class cache", uncached, new ArrayList<>()));
+    variants.add(new Variant("with class cache", "bin/kintsugi", new ArrayList<>()));
     try (var node = BenchNode.start(directory)) {
-      createCache(cacheHome, node.httpUrl());
       for (int round = 0; round < rounds; round++) {
         for (var variant : variants) {
-          var environment =
-              Map.of(
-                  "KINTSUGI_URL",
-                  node.httpUrl(),
-                  "KINTSUGI_NO_BUILD",
-                  "1",
-                  "XDG_CACHE_HOME",
-                  variant.cacheHome().toString());
+          var environment = Map.of("KINTSUGI_URL", node.httpUrl(), "KINTSUGI_NO_BUILD", "1");
           variant.timings().add(timeStatus(variant.launcher(), environment));
         }
       }
@@ -71,24 +61,6 @@ public final class CliStartupBenchmark {
           cpu,
           cpu / first.median(Timing::cpuSeconds));
     }
-  }
-
-  /// Waits for the cache that the first command creates in the background.
-  private static void createCache(Path cacheHome, String url) throws Exception {
-    timeStatus(
-        "bin/kintsugi",
-        Map.of(
-            "KINTSUGI_URL", url, "KINTSUGI_NO_BUILD", "", "XDG_CACHE_HOME", cacheHome.toString()));
-    for (int seconds = 0; seconds < 120; seconds++) {
-      Thread.sleep(1000);
-      try (var files = Files.list(cacheHome.resolve("kintsugi"))) {
-        if (files.anyMatch(
-            file -> file.toString().endsWith(".aot") && file.toFile().length() > 0)) {
-          return;
-        }
-      }
-    }
-    throw new IllegalStateException("the class cache was not created");
   }
 
   private static Timing timeStatus(String launcher, Map<String, String> environment)

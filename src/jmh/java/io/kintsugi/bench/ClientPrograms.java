@@ -122,11 +122,13 @@ final class ClientPrograms {
     }
     var launcher = home.resolve("bin/kintsugi");
     command(launcher, "--help").run();
-    var cache = side.scratch().resolve("cache/kintsugi").toString();
+    // Releases up to 1.0.0-rc.3 keep it in the user's directory.
+    var script = "find \"$0\"/cache \"$1\"/cache -name 'cli*.aot' -size +0 | grep -q .";
     BenchTasks.await(
         "the class cache of the command line",
         CLASS_CACHE_SECONDS,
-        () -> BenchCommands.succeeds("sh", "-c", "ls \"$0\"/cli-*.aot", cache));
+        () ->
+            BenchCommands.succeeds("sh", "-c", script, home.toString(), side.scratch().toString()));
     return launcher;
   }
 

@@ -16,8 +16,8 @@ import java.util.function.ToDoubleFunction;
 /// Measures the time from the start of a server to its first PUT, on an empty directory and after a
 /// restart. The servers alternate, so they see the same load.
 ///
-/// Arguments: `[ROUNDS [OTHER_LAUNCHER]]`. The other launcher replaces this checkout's, which has
-/// no class cache.
+/// Arguments: `[ROUNDS [OTHER_LAUNCHER]]`. The other launcher replaces the run without a class
+/// cache.
 public final class StartBenchmark {
   private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(90);
 
@@ -37,8 +37,9 @@ public final class StartBenchmark {
     try {
       var programs = new LinkedHashMap<String, String>();
       programs.put(
-          args.length > 1 ? args[1] : "no cache", args.length > 1 ? args[1] : "bin/kintsugi");
-      programs.put("class cache", installWithCache(root.resolve("release")));
+          args.length > 1 ? args[1] : "no cache",
+          args.length > 1 ? args[1] : BenchCommands.installWithoutCaches(root.resolve("release")));
+      programs.put("class cache", "bin/kintsugi");
       programs.put("minio", minio);
       for (int round = 0; round < rounds; round++) {
         for (var program : programs.entrySet()) {
@@ -65,15 +66,6 @@ public final class StartBenchmark {
 
   private static double median(List<Sample> samples, ToDoubleFunction<Sample> value) {
     return samples.stream().mapToDouble(value).sorted().toArray()[samples.size() / 2];
-  }
-
-  /// Lays this build out like the image, and returns its launcher.
-  private static String installWithCache(Path home) throws Exception {
-    var to = Files.createDirectory(home).toString();
-    BenchCommands.run(
-        "cp", "-a", "bin", "deploy", "verticles.json", "target/kintsugi.jar", "target/lib", to);
-    BenchCommands.run("bash", to + "/deploy/create-class-cache");
-    return to + "/bin/kintsugi";
   }
 
   private static Sample measure(String program, boolean minio, Path directory) throws Exception {

@@ -8,7 +8,6 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
-import java.util.List;
 import java.util.Map;
 import javax.net.ssl.SSLContext;
 
@@ -22,6 +21,10 @@ final class CliTrainingRun {
         "buckets": [{"bucket": "a", "objects": 1, "ratio": 0.5, "warning": null}]}}
       """
           .getBytes(StandardCharsets.UTF_8);
+
+  private static final String COMMANDS =
+      "status, status --json, buckets list, buckets add a, origins, keys list, users list, tasks,"
+          + " durability, alerts list, scan start, help buckets, misspelled";
 
   private CliTrainingRun() {}
 
@@ -39,7 +42,7 @@ final class CliTrainingRun {
     try (var discard = new PrintStream(OutputStream.nullOutputStream())) {
       var url = "http://127.0.0.1:" + server.getAddress().getPort();
       var environment = Map.of("KINTSUGI_URL", url, "KINTSUGI_TOKEN", "training");
-      for (var command : List.of("status", "status --json", "origins", "scan start", "--help")) {
+      for (var command : COMMANDS.split(", ", -1)) {
         KintsugiCli.run(discard, discard, environment, command.split(" ", -1));
       }
       // Loads the TLS classes that the start of a handshake needs.

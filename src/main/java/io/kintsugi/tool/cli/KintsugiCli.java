@@ -45,6 +45,12 @@ public final class KintsugiCli extends CommandContext implements Callable<Intege
   /// Runs one command and returns its exit code.
   public static int run(
       PrintStream out, PrintStream err, Map<String, String> environment, String... args) {
+    if (args.length == 0
+        || (args.length == 1 && List.of("--help", "-h", "help").contains(args[0]))) {
+      // The parser would inspect every command first.
+      out.print(CommandRegistry.OVERVIEW);
+      return EXIT_OK;
+    }
     var cli = new KintsugiCli(out, err, environment);
     try {
       return cli.commandLine(CommandRegistry.commandsFor(List.of(args))).execute(args);
