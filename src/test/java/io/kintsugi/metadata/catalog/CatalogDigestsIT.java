@@ -2,6 +2,9 @@ package io.kintsugi.metadata.catalog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import io.kintsugi.common.authorization.AccessControlList;
 import io.kintsugi.common.authorization.AccessControlList.AclPermission;
 import io.kintsugi.common.encryption.EncryptionMetadata;
@@ -302,8 +305,8 @@ class CatalogDigestsIT {
         .changes();
   }
 
-  /// Stores the rows as 1.0.0-rc.3 did, and marks the database as the migration does.
-  private static void storePlain(Set<SnapshotRow> rows, List<Change> changes) {
+  /// Stores the rows as 1.0.0-rc.3 did, and repeats the migration.
+  private static void storePlain(Set<SnapshotRow> rows, List<Change> changes) throws IOException {
     var maps = "headers, metadata, attributes";
     for (var row : rows) {
       var columns =
@@ -322,7 +325,8 @@ class CatalogDigestsIT {
         catalog.sql(
             "UPDATE change SET body = $json$%s$json$ WHERE seq = %d"
                 .formatted(change.bodyJson(), change.seq())));
-    catalog.sql("INSERT INTO digest_upgrade (seq) SELECT seq FROM change_sequence");
+    var migration = Path.of("src/main/resources/db/catalog/V38__digests_in_database.sql");
+    catalog.sql("DROP TABLE digest_upgrade; " + Files.readString(migration));
   }
 
   private static long countClearRows(CatalogFixture fixture) {
