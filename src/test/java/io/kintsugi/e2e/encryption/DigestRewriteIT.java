@@ -12,6 +12,7 @@ import io.kintsugi.e2e.support.RunningNode;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -25,12 +26,10 @@ class DigestRewriteIT {
   @TempDir private Path temp;
 
   @Test
-  void upgradeAndRetirementKeepEveryDigestDespiteACrash() throws Exception {
-    var config = Files.writeString(temp.resolve("kintsugi.toml"), "[gc]\ngrace = '1s'\n");
-    try (var node = RunningNode.start(temp.resolve("data"), "--config", config.toString());
+  void upgradeEncryptsOldDigestsDespiteACrash() throws Exception {
+    try (var node = RunningNode.start(temp.resolve("data"));
         var workload = new DigestWorkload(node, "digests")) {
       workload.write();
-      workload.abortUploads();
       var before = workload.read();
       var database = new NodeDatabase(node.data());
       storePlainEtags(node, database);
@@ -44,6 +43,18 @@ class DigestRewriteIT {
       assertThat(workload.findInDump()).isEmpty();
       assertThat(workload.findInFiles("data/base")).isEmpty();
       assertThat(workload.read()).isEqualTo(before);
+    }
+  }
+
+  @Test
+  @Tag("long")
+  void retirementKeepsEveryDigestDespiteACrash() throws Exception {
+    var config = Files.writeString(temp.resolve("kintsugi.toml"), "[gc]\ngrace = '1s'\n");
+    try (var node = RunningNode.start(temp.resolve("data"), "--config", config.toString());
+        var workload = new DigestWorkload(node, "digests")) {
+      workload.write();
+      workload.abortUploads();
+      var before = workload.read();
 
       var rotation = new RotationClient(node);
       assertThat(rotation.confirm(rotation.rotate(temp.resolve("new.key"))).code()).isZero();

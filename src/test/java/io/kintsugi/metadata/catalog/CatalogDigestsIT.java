@@ -2,9 +2,6 @@ package io.kintsugi.metadata.catalog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import io.kintsugi.common.authorization.AccessControlList;
 import io.kintsugi.common.authorization.AccessControlList.AclPermission;
 import io.kintsugi.common.encryption.EncryptionMetadata;
@@ -40,6 +37,9 @@ import io.kintsugi.contract.retention.BucketRestoreContract.RestoreState;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.vertx.core.json.Json;
 import io.vertx.core.json.JsonObject;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.HashMap;
