@@ -127,7 +127,7 @@ public final class ObjectContract {
   /// @param encryption null to store plaintext; the caller applies the bucket's default
   /// @param event the bucket event that the write causes; null for a plain PUT
   /// @param contentMd5 the hex MD5 that the body must have, or null. It is compared with the ETag,
-  ///   so the caller must verify it itself with SSE-C, whose ETag is that of the ciphertext.
+  ///   so the caller must verify it itself with SSE-C, whose ETag is random.
   public record PutObject(
       String bucket,
       String key,

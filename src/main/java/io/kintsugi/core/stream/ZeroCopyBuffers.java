@@ -2,6 +2,7 @@ package io.kintsugi.core.stream;
 
 import io.netty.buffer.Unpooled;
 import io.vertx.core.buffer.Buffer;
+import io.vertx.core.buffer.impl.BufferImpl;
 import io.vertx.core.internal.buffer.BufferInternal;
 import java.nio.ByteBuffer;
 
@@ -21,6 +22,17 @@ public final class ZeroCopyBuffers {
   /// Returns a read-only view of the buffer.
   public static ByteBuffer view(Buffer buffer) {
     return ((BufferInternal) buffer).getByteBuf().nioBuffer().asReadOnlyBuffer();
+  }
+
+  /// Returns an array that starts with the buffer's bytes. It is the backing array, unless the
+  /// buffer is a view of a part of it. The caller gives up the buffer.
+  public static byte[] takeArray(Buffer buffer) {
+    var bytes = ((BufferImpl) buffer).unwrap();
+    boolean ownsArray =
+        bytes.hasArray()
+            && bytes.arrayOffset() + bytes.readerIndex() == 0
+            && bytes.capacity() == bytes.array().length;
+    return ownsArray ? bytes.array() : buffer.getBytes();
   }
 
   /// Returns the backing array if the range covers it exactly, otherwise a copy of the range.

@@ -538,6 +538,12 @@ public interface StorageDriver extends AutoCloseable {
     /// Appends the buffer's remaining bytes. The caller may reuse the buffer afterwards.
     void write(ByteBuffer bytes) throws DriverException;
 
+    /// Appends like [#write] if that only copies the bytes to memory, and otherwise does nothing
+    /// and returns false. It never blocks, provided that no other call is in progress.
+    default boolean tryBuffer(ByteBuffer bytes) {
+      return false;
+    }
+
     /// Optionally starts write-back to shorten the final flush. This guarantees no durability, but
     /// errors are thrown because the final flush might not report them again.
     default void flushAhead() throws DriverException {}

@@ -49,6 +49,8 @@ final class FaultyDriver extends ForwardingDriver {
   final Queue<DriverError> onFileFlush = new ConcurrentLinkedQueue<>();
 
   final AtomicInteger writtenFileBytes = new AtomicInteger();
+  final AtomicInteger blockingWrites = new AtomicInteger();
+  volatile boolean buffers;
   final AtomicInteger fileFlushes = new AtomicInteger();
 
   volatile @Nullable Runnable afterFileFlush;
@@ -177,6 +179,12 @@ final class FaultyDriver extends ForwardingDriver {
         int length = bytes.remaining();
         file.write(bytes);
         writtenFileBytes.addAndGet(length);
+        blockingWrites.incrementAndGet();
+      }
+
+      @Override
+      public boolean tryBuffer(ByteBuffer bytes) {
+        return buffers && file.tryBuffer(bytes);
       }
 
       @Override

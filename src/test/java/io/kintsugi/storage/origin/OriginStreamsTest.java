@@ -114,6 +114,24 @@ class OriginStreamsTest {
     assertThat(fixture.path(SHARDS, 0, "disk-1")).hasBinaryContent(bytes);
   }
 
+  @Test
+  void blocksThatFitTheFileBufferNeedNoDiskThread() throws Exception {
+    var driver = new FaultyDriver(fixture.root("disk-1"));
+    driver.buffers = true;
+    fixture.origin("disk-1").start(_ -> driver);
+    int writesBefore = driver.blockingWrites.get();
+    int flushesBefore = driver.fileFlushes.get();
+    var bytes = new byte[(5 << 20) + 7];
+    new Random(7).nextBytes(bytes);
+    var incarnation = fixture.incarnation("disk-1");
+    var name = SHARDS.name(0);
+    fixture.onContext(
+        () -> fixture.startWrite("disk-1", incarnation, name.path(), bytes, bytes.length, true));
+    assertThat(driver.blockingWrites.get() - writesBefore).isBetween(3, 4);
+    assertThat(driver.fileFlushes).hasValue(flushesBefore + 1);
+    assertThat(fixture.path(SHARDS, 0, "disk-1")).hasBinaryContent(bytes);
+  }
+
   /// The stream ends early, so whatever has waited for more is never written.
   @ParameterizedTest
   @CsvSource({"4096, 0", "59000, 0", "30000, 30000"})

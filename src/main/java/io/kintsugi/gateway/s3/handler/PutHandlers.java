@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Handles PutObject and UploadPart. The stream to storage ends only after the declared length,
 /// signatures and checksums are verified, so an invalid body never becomes visible. The storage
-/// compares Content-MD5 with the ETag, except with SSE-C, whose ETag is that of the ciphertext.
+/// compares Content-MD5 with the ETag, except with SSE-C, whose ETag is random.
 public final class PutHandlers {
   public static final String VERSION_ID_HEADER = "x-amz-version-id";
 

@@ -180,8 +180,8 @@ public final class RequestBodyPump {
   private DecodedBatch decode(List<Buffer> batch, boolean last) {
     var payload = new ArrayList<Buffer>();
     for (var buffer : batch) {
-      var bytes = ZeroCopyBuffers.toArray(buffer, 0, buffer.length());
-      int payloadBytes = verifier.update(bytes, bytes.length);
+      var bytes = ZeroCopyBuffers.takeArray(buffer);
+      int payloadBytes = verifier.update(bytes, buffer.length());
       if (payloadBytes > 0) {
         payload.add(BlockBufferPool.lease(bytes, 0, payloadBytes));
       }

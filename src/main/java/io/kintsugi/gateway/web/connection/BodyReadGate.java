@@ -46,15 +46,18 @@ public final class BodyReadGate {
     return new RecvByteBufAllocator.DelegatingHandle(allocator.newHandle()) {
       @Override
       public ByteBuf allocate(ByteBufAllocator buffers) {
-        boolean small = mode != Mode.OPEN || holder != null || (!inBody && isHttp1.getAsBoolean());
-        return buffers.ioBuffer(small ? Math.min(SMALL_READ_BYTES, guess()) : guess());
+        return buffers.ioBuffer(readsLittle() ? Math.min(SMALL_READ_BYTES, guess()) : guess());
       }
 
       @Override
       public boolean continueReading() {
-        return !mustStop() && super.continueReading();
+        return !readsLittle() && super.continueReading();
       }
     };
+  }
+
+  private boolean readsLittle() {
+    return mode != Mode.OPEN || holder != null || (!inBody && isHttp1.getAsBoolean());
   }
 
   public void setMode(Mode newMode) {

@@ -64,6 +64,9 @@ public final class ConnectionIdleTracker {
       decoder =
           new MeteredRequestDecoder(http, this::setHeadBytes, this::onBodyChunk, bodyGate::update);
       ChannelAccess.replaceRequestDecoder(channel, decoder);
+      if (monitor == null) {
+        pipeline.addAfter(pipeline.context(decoder).name(), null, new BodyChunkGatherer());
+      }
     }
   }
 

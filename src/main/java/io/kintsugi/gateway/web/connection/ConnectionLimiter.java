@@ -64,6 +64,9 @@ public final class ConnectionLimiter {
   /// together.
   private static final int TLS_WRITE_BYTES = 128 * 1024;
 
+  /// How often a socket with more of a body is read before the event loop polls again.
+  private static final int MAX_READS_PER_TURN = 4;
+
   private final RuntimeEnvironment env;
   private final Http1ServerConfig http;
   private final Limits limits;
@@ -137,9 +140,8 @@ public final class ConnectionLimiter {
     }
     if (!monitored) {
       // The option of Vert.x for this would also fix the size of the socket's buffer.
-      channel
-          .config()
-          .setRecvByteBufAllocator(new FixedRecvByteBufAllocator(http.getMaxChunkSize()));
+      var reads = new FixedRecvByteBufAllocator(http.getMaxChunkSize());
+      channel.config().setRecvByteBufAllocator(reads.maxMessagesPerRead(MAX_READS_PER_TURN));
     }
     var tracker = new ConnectionIdleTracker(env, channel, this);
     channel.attr(TRACKER).set(tracker);

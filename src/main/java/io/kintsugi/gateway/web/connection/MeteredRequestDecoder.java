@@ -3,13 +3,9 @@ package io.kintsugi.gateway.web.connection;
 import static io.netty.handler.codec.http.HttpHeaderNames.TRANSFER_ENCODING;
 import static io.netty.handler.codec.http.HttpHeaderNames.UPGRADE;
 
-import io.kintsugi.core.stream.BlockBufferPool;
 import io.netty.buffer.ByteBuf;
-import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.DecoderResult;
-import io.netty.handler.codec.http.DefaultHttpContent;
-import io.netty.handler.codec.http.HttpContent;
 import io.netty.handler.codec.http.HttpMessage;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpUtil;
@@ -105,27 +101,10 @@ final class MeteredRequestDecoder extends VertxHttpRequestDecoder {
       unansweredBytes += incompleteBytes + REQUEST_OVERHEAD_BYTES;
     } else if (decoded) {
       onBodyChunk.accept(consumedBytes);
-      output.set(firstMessage, moveToPool(output.get(firstMessage)));
     }
     incompleteBytes = decoded ? 0 : incompleteBytes;
     undecodedBytes = decoded ? 0 : input.readableBytes();
     report();
-  }
-
-  /// Vert.x would copy each chunk of a body to a new array, which must be cleared and collected. It
-  /// passes an unpooled Netty buffer on as it is, and its reader can return the array.
-  private static Object moveToPool(Object message) {
-    if (message.getClass() != DefaultHttpContent.class) {
-      return message;
-    }
-    var content = ((HttpContent) message).content();
-    int lengthBytes = content.readableBytes();
-    if (lengthBytes != BlockBufferPool.CHUNK_BYTES) {
-      return message;
-    }
-    var array = BlockBufferPool.acquire(lengthBytes);
-    content.readBytes(array).release();
-    return new DefaultHttpContent(Unpooled.wrappedBuffer(array));
   }
 
   @Override

@@ -27,8 +27,9 @@ public final class ReceiveWindow {
   /// Linux allocates twice the size that Java sets and reports.
   private static final int KERNEL_FACTOR = 2;
 
-  /// A buffer grows only in proportion to what is read from it.
-  private static final int CHECK_INTERVAL_BYTES = 64 * 1024;
+  /// A buffer grows only in proportion to what is read from it, so its size is checked after each
+  /// quarter.
+  private static final int CHECKS_PER_BUFFER = 4;
 
   private final Channel channel;
   private @Nullable Semaphore budget;
@@ -62,7 +63,8 @@ public final class ReceiveWindow {
       return;
     }
     uncheckedBytes += sizeBytes;
-    if (uncheckedBytes >= CHECK_INTERVAL_BYTES && channel.isOpen()) {
+    if (uncheckedBytes >= (BASE_BUFFER_BYTES + reservedBytes) / CHECKS_PER_BUFFER
+        && channel.isOpen()) {
       uncheckedBytes = 0;
       checkBuffer();
     }

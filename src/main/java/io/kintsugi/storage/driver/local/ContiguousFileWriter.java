@@ -4,6 +4,7 @@ import static io.kintsugi.storage.driver.support.ErrnoMapper.runIo;
 
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver.WriteHandle;
+import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.util.concurrent.atomic.AtomicLong;
@@ -12,13 +13,14 @@ import java.util.concurrent.atomic.AtomicLong;
 ///
 /// A file of 100 MiB gets its first 17 MiB allocated when 1 MiB has arrived, and the rest in steps
 /// of 64 MiB. So space is reserved for data that has arrived, and not for a size that was merely
-/// announced. All files of a driver together reserve at most a sixteenth of the free space, and one
-/// that is closed early returns what it has not used.
+/// announced, unless that is only a few MiB. All files of a driver together reserve at most a
+/// sixteenth of the free space, and one that is closed early returns what it has not used.
 ///
 /// The JDK does not reveal descriptors, so these calls reopen the file by its name.
 final class ContiguousFileWriter implements WriteHandle {
   private static final int RESERVED_PER_WRITTEN_BYTE = 16;
   private static final long MAX_STEP_BYTES = 64L << 20;
+  private static final long MAX_SINGLE_STEP_BYTES = 4L << 20;
   private static final int XFS_SPECULATION_BYTES = 64 << 10;
   private static final int FREE_PER_RESERVED_BYTE = 16;
 
@@ -30,8 +32,8 @@ final class ContiguousFileWriter implements WriteHandle {
   private long writtenBytes;
   private long reservedBytes;
 
-  /// Less than a chunk stays in memory until the flush, which allocates it in one piece.
-  private long nextStepOffset = DirectIoWriter.CHUNK_BYTES - 1;
+  /// Less than this stays in memory until the flush, which allocates it in one piece.
+  private long nextStepOffset = DirectIoWriter.MIN_FILE_BYTES - 1;
 
   /// @param driverReservedBytes the allocated but unwritten space of all open files
   ContiguousFileWriter(
@@ -47,13 +49,42 @@ final class ContiguousFileWriter implements WriteHandle {
     this.driverReservedBytes = driverReservedBytes;
   }
 
+  /// Allocates all of a file of a few MiB while its creator has a handle, which saves reopening it.
+  synchronized void preallocateIfSmall(PathHandle created) {
+    if (sizeBytes > MAX_SINGLE_STEP_BYTES || sizeBytes > allowedBytes()) {
+      return;
+    }
+    try {
+      DescriptorCalls.allocate(created.path(), sizeBytes);
+      setReservedBytes(sizeBytes);
+      nextStepOffset = sizeBytes;
+    } catch (IOException _) {
+      // The first step tries again, and reports the error.
+    }
+  }
+
+  /// A step that becomes due waits for the next [#write], before which nothing reaches the disk.
+  @Override
+  public synchronized boolean tryBuffer(ByteBuffer bytes) {
+    int lengthBytes = bytes.remaining();
+    if (!file.tryBuffer(bytes)) {
+      return false;
+    }
+    countWritten(lengthBytes);
+    return true;
+  }
+
+  private void countWritten(int lengthBytes) {
+    writtenBytes += lengthBytes;
+    setReservedBytes(Math.max(0, reservedBytes - lengthBytes));
+  }
+
   @Override
   public synchronized void write(ByteBuffer bytes) throws DriverException {
     if (writtenBytes == 0 && bytes.remaining() < sizeBytes && wouldLeaveGap()) {
       allocate(sizeBytes);
     }
-    writtenBytes += bytes.remaining();
-    setReservedBytes(Math.max(0, reservedBytes - bytes.remaining()));
+    countWritten(bytes.remaining());
     if (writtenBytes > nextStepOffset) {
       preallocate();
     }
@@ -66,16 +97,19 @@ final class ContiguousFileWriter implements WriteHandle {
   private boolean wouldLeaveGap() {
     return driver.isOnXfs()
         && sizeBytes > XFS_SPECULATION_BYTES
-        && sizeBytes < DirectIoWriter.CHUNK_BYTES;
+        && sizeBytes < DirectIoWriter.MIN_FILE_BYTES;
+  }
+
+  private long allowedBytes() {
+    long freeBytes = driver.root().toFile().getUsableSpace();
+    return freeBytes / FREE_PER_RESERVED_BYTE - driverReservedBytes.get();
   }
 
   private void preallocate() throws DriverException {
-    long allowedBytes =
-        driver.space().freeBytes() / FREE_PER_RESERVED_BYTE - driverReservedBytes.get();
     long stepBytes = Math.min(RESERVED_PER_WRITTEN_BYTE * writtenBytes, MAX_STEP_BYTES);
-    setReservedBytes(Math.clamp(Math.min(allowedBytes, sizeBytes - writtenBytes), 0, stepBytes));
+    setReservedBytes(Math.clamp(Math.min(allowedBytes(), sizeBytes - writtenBytes), 0, stepBytes));
     long end = writtenBytes + reservedBytes;
-    nextStepOffset = Math.max(end, writtenBytes + DirectIoWriter.CHUNK_BYTES);
+    nextStepOffset = Math.max(end, writtenBytes + DirectIoWriter.MIN_FILE_BYTES);
     allocate(end);
   }
 

@@ -15,13 +15,19 @@ import java.nio.file.Path;
 /// Writes a large file with `O_DIRECT`, which saves allocating, clearing and writing back cache
 /// pages. Data is collected in an aligned buffer and written in chunks.
 ///
-/// The file is open twice. The buffered channel writes the last, partial chunk, and takes over if a
+/// The file is open twice. The buffered channel writes the unaligned end, and takes over if a
 /// direct write fails: some file systems accept the flag but not the write, and a real error recurs
 /// in the buffered write or in the flush. Direct I/O is not durable by itself, so [#flush] still
 /// calls fsync.
 final class DirectIoWriter implements StorageDriver.WriteHandle {
-  /// The size of the smallest write. Smaller files gain nothing from this class.
-  static final int CHUNK_BYTES = 1 << 20;
+  /// Smaller files gain nothing from this class.
+  static final int MIN_FILE_BYTES = 1 << 20;
+
+  /// A hard disk loses a revolution whenever it waits for a chunk, so chunks fill the buffer.
+  static final int CHUNK_BYTES = HugePages.BYTES;
+
+  /// A shorter last chunk goes through the page cache, together with the unaligned end.
+  static final int MIN_CHUNK_BYTES = 128 << 10;
 
   private final LocalFile.SequentialWriter buffered;
   private final FileChannel direct;
@@ -42,7 +48,7 @@ final class DirectIoWriter implements StorageDriver.WriteHandle {
     this.buffered = buffered;
     this.direct = direct;
     releaseChunk = page.release();
-    chunk = page.bytes().clear().slice(0, 2 * CHUNK_BYTES);
+    chunk = page.bytes().clear().slice(0, CHUNK_BYTES);
     this.sizeBytes = sizeBytes;
     beginChunk();
   }
@@ -55,6 +61,8 @@ final class DirectIoWriter implements StorageDriver.WriteHandle {
     if (page == null) {
       return buffered;
     }
+    // Mapping a new huge page can wait for the kernel, which tryBuffer must not.
+    page.bytes().clear().put(0, (byte) 0);
     try {
       var direct = buffered.files().add(buffered.name(), FileChannel.open(path, WRITE, option));
       return new DirectIoWriter(buffered, direct, page, sizeBytes);
@@ -79,12 +87,20 @@ final class DirectIoWriter implements StorageDriver.WriteHandle {
     }
   }
 
-  /// A hard disk loses a revolution whenever it waits for a chunk, so chunks fill the buffer. The
-  /// last one may be half as large, which keeps the rest that passes through the page cache small.
+  @Override
+  public synchronized boolean tryBuffer(ByteBuffer bytes) {
+    if (closed || directFailed || bytes.remaining() >= chunk.remaining()) {
+      return false;
+    }
+    chunk.put(bytes);
+    return true;
+  }
+
   private void beginChunk() {
     chunk.clear();
-    if (sizeBytes - chunkOffset < chunk.capacity()) {
-      chunk.limit(CHUNK_BYTES);
+    long alignedBytes = (sizeBytes - chunkOffset) & -DirectIoReader.ALIGNMENT;
+    if (alignedBytes >= MIN_CHUNK_BYTES && alignedBytes < CHUNK_BYTES) {
+      chunk.limit((int) alignedBytes);
     }
   }
 

@@ -4,7 +4,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
@@ -32,10 +34,25 @@ final class FileSystemIdentity {
       throws IOException {
     var fileKey = directory.attributes().fileKey();
     var attributes =
-        previous != null && fileKey.equals(previous.attributes.get("fileKey"))
+        previous != null && fileKey.equals(previous.fileKey())
             ? previous.attributes
             : Files.readAttributes(directory.path(), "unix:dev,ino,fileKey");
     return new FileSystemIdentity(attributes, statVfs.fileSystemId(directory.path()));
+  }
+
+  /// Returns whether the path is known to lead to this directory, on this file system.
+  boolean isAt(Path path, StatVfs statVfs) {
+    try {
+      return fileKey().equals(Files.readAttributes(path, BasicFileAttributes.class).fileKey())
+          && fileSystemId == statVfs.fileSystemId(path);
+    } catch (IOException _) {
+      return false;
+    }
+  }
+
+  /// Returns the device and inode.
+  Object fileKey() {
+    return Objects.requireNonNull(attributes.get("fileKey"));
   }
 
   String key() throws IOException {

@@ -136,6 +136,14 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   @Override
   public Identity identity() throws DriverException {
+    requireUsable("");
+    var last = lastIdentity;
+    // Most I/O starts with this check, so an unchanged root is recognized without opening it.
+    if (last != null
+        && last.fileKey().equals(expectation.accepted().get())
+        && last.isAt(root, statVfs)) {
+      return callIo("", () -> new Identity(identityKey(last)));
+    }
     return callOnAnyRoot(handle -> new Identity(identityKey(identityOf(handle))));
   }
 
@@ -333,23 +341,22 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   @Override
   public WriteHandle createNew(String name, long sizeBytes) throws DriverException {
-    var file = createWriter(name, sizeBytes);
-    return sizeBytes < 0 || this instanceof MountedDriver
-        ? file
-        : new ContiguousFileWriter(file, this, name, sizeBytes, reservedBytes);
-  }
-
-  private WriteHandle createWriter(String name, long sizeBytes) throws DriverException {
     return createFile(
         name,
         FILE_MODE,
         (parent, channel) -> {
           var buffered = new LocalFile.SequentialWriter(name, channel, files);
-          if (sizeBytes < DirectIoWriter.CHUNK_BYTES || !supportsDirectIo()) {
+          if (sizeBytes < 0 || this instanceof MountedDriver) {
             return buffered;
           }
-          try (var file = parent.openCreated(name)) {
-            return DirectIoWriter.open(buffered, file.path(), sizeBytes);
+          if (sizeBytes < DirectIoWriter.MIN_FILE_BYTES || !supportsDirectIo()) {
+            return new ContiguousFileWriter(buffered, this, name, sizeBytes, reservedBytes);
+          }
+          try (var created = parent.openCreated(name)) {
+            var direct = DirectIoWriter.open(buffered, created.path(), sizeBytes);
+            var file = new ContiguousFileWriter(direct, this, name, sizeBytes, reservedBytes);
+            file.preallocateIfSmall(created);
+            return file;
           }
         });
   }

@@ -26,8 +26,8 @@ import org.jspecify.annotations.Nullable;
 /// encrypts them off the event loop and passes them on in order, with backpressure. Confined to its
 /// verticle's context.
 ///
-/// With SSE-S3 it also computes the MD5 of the plaintext, which clients expect as the ETag. The
-/// ETag of an SSE-C object is the MD5 of its ciphertext, which reveals nothing.
+/// It also computes the ETag. With SSE-S3 that is the MD5 of the plaintext, as clients expect. With
+/// SSE-C it must reveal nothing, so it is the MD5 of the ciphertext's header, whose salt is random.
 public final class EncryptingStream {
   /// The ciphertext of a full batch fills one pooled block.
   private static final int BATCH_CHUNKS = BlockBufferPool.BLOCK_BYTES / CipherLayout.CHUNK_BYTES;
@@ -70,12 +70,12 @@ public final class EncryptingStream {
     return 2 * Math.min(2 * lengthBytes, maxBytes);
   }
 
-  public boolean hashesPlaintext() {
+  private boolean hashesPlaintext() {
     return key.mode() == EncryptionMode.SSE_S3;
   }
 
-  /// Returns the hex MD5 of the plaintext, once [#finish] has succeeded.
-  public String plaintextMd5() {
+  /// Returns the ETag as 32 hex digits, once [#finish] has succeeded.
+  public String etag() {
     return HexFormat.of().formatHex(md5.digest());
   }
 
@@ -169,6 +169,9 @@ public final class EncryptingStream {
     if (encrypter == null) {
       encrypter = key.newEncrypter(part.number());
       ciphertext.put(encrypter.getHeader());
+      if (!hashesPlaintext()) {
+        md5.update(ciphertext.array(), 0, ciphertext.position());
+      }
     }
     var plaintext = ByteBuffer.wrap(batchInput);
     for (int chunk = batch.first(); chunk < batch.end(); chunk++) {

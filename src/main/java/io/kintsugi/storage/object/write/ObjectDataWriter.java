@@ -82,7 +82,7 @@ public final class ObjectDataWriter implements UploadTarget {
                 upload == null ? 0 : upload.part(),
                 job.sizeBytes(),
                 ciphertext -> write(ciphertext, 0));
-    etagHasher = new EtagHasher(context.env(), encryptor == null || !encryptor.hashesPlaintext());
+    etagHasher = new EtagHasher(context.env(), encryptor == null);
   }
 
   /// Returns the S3 version id that the object will have, or null for a part or a null version.
@@ -250,15 +250,7 @@ public final class ObjectDataWriter implements UploadTarget {
   /// Writes any buffered ciphertext and returns the ETag.
   private Future<String> finishBody() {
     var stream = encryptor;
-    if (stream == null) {
-      return etagHasher.finish();
-    }
-    return stream
-        .finish()
-        .compose(_ ->
-            stream.hashesPlaintext()
-                ? Future.succeededFuture(stream.plaintextMd5())
-                : etagHasher.finish());
+    return stream == null ? etagHasher.finish() : stream.finish().map(_ -> stream.etag());
   }
 
   private Future<WriteResult> sealLast(String md5, @Nullable BodyChecksum checksum) {

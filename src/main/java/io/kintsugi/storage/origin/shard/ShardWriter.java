@@ -176,8 +176,28 @@ public final class ShardWriter {
     writePending();
   }
 
+  /// Passes on what the file only copies to its buffer, which costs less than a switch of threads.
+  /// Background work does not, because the scheduler paces it by the bytes of its tasks.
+  private void bufferPending() {
+    while (stream.ioClass() == IoClass.CLIENT
+        && writeback.isComplete()
+        && !pending.isEmpty()
+        && file.tryBuffer(ZeroCopyBuffers.view(pending.getFirst()))) {
+      var buffer = pending.removeFirst();
+      submittedBytes += buffer.length();
+      // Such a file does not write through the page cache.
+      writebackOffset = submittedBytes;
+      BufferLease.release(buffer);
+      CrashPoint.SHARD_STARTED.hit();
+    }
+  }
+
   private void writePending() {
-    if (ended || resuming || (!streamEnded && shouldAwaitMore())) {
+    if (ended || resuming) {
+      return;
+    }
+    bufferPending();
+    if (!streamEnded && shouldAwaitMore()) {
       return;
     }
     source.pause();

@@ -38,6 +38,26 @@ class ContiguousFileWriterTest {
   }
 
   @Test
+  void reservesSmallFileAtCreationAndReturnsItsSpace() throws Exception {
+    try (var driver = new LocalDriver(directory);
+        var _ = driver.createNew("shard", 3L * MIB)) {
+      assertThat(allocatedMib()).isEqualTo(3);
+    }
+    assertThat(allocatedMib()).isZero();
+  }
+
+  @Test
+  void reservesForBufferedBytesBeforeTheyAreWritten() throws Exception {
+    try (var driver = new LocalDriver(directory);
+        var file = driver.createNew("shard", 9L * MIB)) {
+      assertThat(file.tryBuffer(ByteBuffer.allocate(2 * MIB - 1))).isTrue();
+      assertThat(allocatedMib()).isZero();
+      file.write(ByteBuffer.allocate(1));
+      assertThat(allocatedMib()).isEqualTo(9);
+    }
+  }
+
+  @Test
   void reservesNothingOnceOtherFilesHoldTheirPartOfFreeSpace() throws Exception {
     try (var driver = new LocalDriver(directory)) {
       var reserved = new AtomicLong(driver.space().freeBytes() / 8);

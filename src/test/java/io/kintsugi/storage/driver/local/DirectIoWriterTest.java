@@ -1,6 +1,6 @@
 package io.kintsugi.storage.driver.local;
 
-import static io.kintsugi.storage.driver.local.DirectIoWriter.CHUNK_BYTES;
+import static io.kintsugi.storage.driver.local.DirectIoWriter.MIN_CHUNK_BYTES;
 import static java.nio.file.StandardOpenOption.CREATE_NEW;
 import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -22,6 +22,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class DirectIoWriterTest {
+  private static final int MIB = 1 << 20;
+
   private final AtomicInteger releases = new AtomicInteger();
 
   @TempDir Path directory;
@@ -29,19 +31,24 @@ class DirectIoWriterTest {
   @ParameterizedTest
   @ValueSource(
       ints = {
-        CHUNK_BYTES,
-        CHUNK_BYTES + 1,
-        2 * CHUNK_BYTES - 1,
-        3 * CHUNK_BYTES + 4096,
-        4 * CHUNK_BYTES,
-        5 * CHUNK_BYTES - 1
+        MIB,
+        MIB + 1,
+        2 * MIB - 1,
+        2 * MIB + MIN_CHUNK_BYTES - 1,
+        2 * MIB + MIN_CHUNK_BYTES,
+        3 * MIB + 4096,
+        4 * MIB,
+        5 * MIB - 1
       })
   void writesExactContentFromUnalignedPieces(int sizeBytes) throws Exception {
     var content = randomBytes(sizeBytes);
     try (var driver = new LocalDriver(directory);
         var file = driver.createNew("shard", sizeBytes)) {
       for (int position = 0; position < sizeBytes; position += 300_001) {
-        file.write(ByteBuffer.wrap(content, position, Math.min(300_001, sizeBytes - position)));
+        var piece = ByteBuffer.wrap(content, position, Math.min(300_001, sizeBytes - position));
+        if (!file.tryBuffer(piece)) {
+          file.write(piece);
+        }
       }
       file.flush();
     }
@@ -52,23 +59,42 @@ class DirectIoWriterTest {
   void writesDoubleChunksUntilLessRemains() throws Exception {
     var buffered = create();
     var direct = FileChannel.open(directory.resolve("shard"), WRITE);
-    try (var file = new DirectIoWriter(buffered, direct, page(), 5L * CHUNK_BYTES + 7)) {
+    try (var file = new DirectIoWriter(buffered, direct, page(), 5L * MIB + 7)) {
       for (long writtenChunks : new long[] {0, 2, 2, 4, 5}) {
-        file.write(ByteBuffer.allocate(CHUNK_BYTES));
-        assertThat(directory.resolve("shard")).hasSize(writtenChunks * CHUNK_BYTES);
+        file.write(ByteBuffer.allocate(MIB));
+        assertThat(directory.resolve("shard")).hasSize(writtenChunks * MIB);
       }
     }
   }
 
   @Test
+  void writesAllButUnalignedEndOfSmallFileAtOnce() throws Exception {
+    int alignedBytes = MIB + 85 * 4096;
+    var buffered = create();
+    var direct = FileChannel.open(directory.resolve("shard"), WRITE);
+    try (var file = new DirectIoWriter(buffered, direct, page(), alignedBytes + 7)) {
+      assertThat(file.tryBuffer(ByteBuffer.allocate(MIB))).isTrue();
+      var rest = ByteBuffer.allocate(alignedBytes + 7 - MIB);
+      assertThat(file.tryBuffer(rest)).isFalse();
+      assertThat(rest.position()).isZero();
+      assertThat(directory.resolve("shard")).isEmptyFile();
+
+      file.write(rest);
+      assertThat(directory.resolve("shard")).hasSize(alignedBytes);
+      file.flush();
+      assertThat(directory.resolve("shard")).hasSize(alignedBytes + 7);
+    }
+  }
+
+  @Test
   void continuesThroughPageCacheAfterDirectWriteFails() throws Exception {
-    var content = randomBytes(5 * CHUNK_BYTES + 7);
+    var content = randomBytes(5 * MIB + 7);
     var buffered = create();
     var direct = FileChannel.open(directory.resolve("shard"), WRITE);
     try (var file = new DirectIoWriter(buffered, direct, page(), content.length)) {
-      file.write(ByteBuffer.wrap(content, 0, 2 * CHUNK_BYTES + 5));
+      file.write(ByteBuffer.wrap(content, 0, 2 * MIB + 5));
       direct.close();
-      file.write(ByteBuffer.wrap(content).position(2 * CHUNK_BYTES + 5));
+      file.write(ByteBuffer.wrap(content).position(2 * MIB + 5));
       file.flush();
     }
     assertThat(directory.resolve("shard")).hasBinaryContent(content);
@@ -78,10 +104,10 @@ class DirectIoWriterTest {
   void failsIfBufferedWriteFailsToo() throws Exception {
     var buffered = create();
     var direct = FileChannel.open(directory.resolve("shard"), WRITE);
-    try (var file = new DirectIoWriter(buffered, direct, page(), CHUNK_BYTES)) {
+    try (var file = new DirectIoWriter(buffered, direct, page(), MIB)) {
       direct.close();
       buffered.close();
-      assertThatThrownBy(() -> file.write(ByteBuffer.allocate(CHUNK_BYTES)))
+      assertThatThrownBy(() -> file.write(ByteBuffer.allocate(MIB)))
           .isInstanceOf(DriverException.class);
     }
   }
@@ -89,7 +115,7 @@ class DirectIoWriterTest {
   @Test
   void usesBufferedWriterIfDirectOpenFails() throws Exception {
     try (var buffered = create()) {
-      assertThat(DirectIoWriter.open(buffered, directory.resolve("missing"), CHUNK_BYTES))
+      assertThat(DirectIoWriter.open(buffered, directory.resolve("missing"), MIB))
           .isSameAs(buffered);
     }
   }
@@ -99,12 +125,13 @@ class DirectIoWriterTest {
     var buffered = create();
     var direct = FileChannel.open(directory.resolve("shard"), WRITE);
     var page = page();
-    var file = new DirectIoWriter(buffered, direct, page, CHUNK_BYTES);
+    var file = new DirectIoWriter(buffered, direct, page, MIB);
     file.close();
     file.close();
 
     assertThatThrownBy(() -> file.write(ByteBuffer.wrap(new byte[] {1})))
         .isInstanceOf(DriverException.class);
+    assertThat(file.tryBuffer(ByteBuffer.wrap(new byte[] {1}))).isFalse();
     assertThat(page.bytes().get(0)).isZero();
     assertThat(releases).hasValue(1);
     assertThat(direct.isOpen()).isFalse();
