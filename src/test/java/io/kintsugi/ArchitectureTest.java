@@ -136,6 +136,7 @@ class ArchitectureTest {
           "CliTrainingRun.RESPONSE",
           "ConnectionLimiter.TRACKER",
           "ConnectionProgress.OBSERVER",
+          "PlanCheckSchedule.CHECKED_NANOS",
           "CorsHandlers.FORMAT",
           "Crc64Nvme.TABLES",
           "DestinationPolicy.NAT64_LINK_LOCAL",
@@ -571,7 +572,8 @@ class ArchitectureTest {
   @Test
   void everyCallIsHandledByExactlyOneFeature() throws IOException {
     var registration =
-        Pattern.compile("\\bhandle\\(\\s*(?:env,\\s*)?((?:\\w+Contract\\.)?[A-Z0-9_]+)[,.]");
+        Pattern.compile(
+            "\\bhandle(?:Logged)?\\(\\s*(?:env,\\s*)?((?:\\w+Contract\\.)?[A-Z0-9_]+)[,.]");
     var handlers = new HashMap<String, Set<String>>();
     for (var feature : FEATURES) {
       for (var text : sources(Path.of("src/main/java/io/kintsugi", feature.replace('.', '/')))) {

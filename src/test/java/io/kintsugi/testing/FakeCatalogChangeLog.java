@@ -30,6 +30,7 @@ import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -47,6 +48,9 @@ public final class FakeCatalogChangeLog {
 
   /// Simulates a database crash, after the first page of each snapshot.
   public volatile boolean losesSnapshotRows;
+
+  /// Makes every read return an empty page.
+  public volatile boolean hidesChanges;
 
   public volatile int windowChanges = 16_384;
 
@@ -135,6 +139,10 @@ public final class FakeCatalogChangeLog {
     }
   }
 
+  public Change changeAt(long changeSeq) {
+    return Objects.requireNonNull(changes.get(changeSeq));
+  }
+
   private static Change change(long seq, String body) {
     return new Change(seq, "upload-created", Instant.ofEpochSecond(seq), body);
   }
@@ -190,7 +198,7 @@ public final class FakeCatalogChangeLog {
     var list =
         changes.values().stream()
             .filter(change -> change.seq() > Math.max(request.afterSeq(), prunedSeq))
-            .filter(change -> change.seq() <= end)
+            .filter(change -> change.seq() <= end && !hidesChanges)
             .limit(request.max())
             .toList();
     return new ChangePage(list, !list.isEmpty() && list.getLast().seq() < end);

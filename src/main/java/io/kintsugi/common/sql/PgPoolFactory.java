@@ -3,6 +3,7 @@ package io.kintsugi.common.sql;
 import static java.util.Objects.requireNonNull;
 
 import io.netty.channel.ChannelPipeline;
+import io.netty.handler.flush.FlushConsolidationHandler;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.pgclient.PgConnection;
@@ -48,7 +49,7 @@ public final class PgPoolFactory {
   }
 
   /// For callers that do not retry. A cached `SELECT *` fails once after a migration by another
-  /// node has added a column.
+  /// node has added a column. Only inserts that read no table and return no `*` are cached.
   PgPoolFactory withoutStatementCache() {
     cachesStatements = false;
     return this;
@@ -94,6 +95,7 @@ public final class PgPoolFactory {
     return builder
         .withConnectHandler(connection -> {
           setReadTimeout(connection, readTimeout);
+          consolidateFlushes(connection);
           var channel = pipelineOf(connection).channel();
           watchForFailover(connection)
               .transform(_ -> check.apply(connection).mapEmpty())
@@ -125,7 +127,10 @@ public final class PgPoolFactory {
       String poolName, PgConnectionConfig server, Map<String, String> settings) {
     var options = server.connectOptions();
     options.setMetricsName(poolName);
-    options.setCachePreparedStatements(cachesStatements);
+    if (!cachesStatements) {
+      options.setPreparedStatementCacheSqlFilter(
+          sql -> sql.startsWith("INSERT") && !sql.contains("FROM") && !sql.contains("*"));
+    }
     // A disabled scan method inflates cost estimates, so PostgreSQL would JIT-compile statements
     // that
     // run in a millisecond. The embedded server turns JIT off; other servers have it on by default.
@@ -158,7 +163,16 @@ public final class PgPoolFactory {
         .addFirst(new PgReadTimeoutHandler(vertx, readTimeout, monitor.lastPrimary(), processId));
   }
 
-  private static ChannelPipeline pipelineOf(SqlConnection connection) {
+  /// The client flushes each statement. Pipelined ones should share a system call.
+  private static void consolidateFlushes(SqlConnection connection) {
+    pipelineOf(connection)
+        .addFirst(
+            new FlushConsolidationHandler(
+                FlushConsolidationHandler.DEFAULT_EXPLICIT_FLUSH_AFTER_FLUSHES,
+                /* consolidateWhenNoReadInProgress= */ true));
+  }
+
+  static ChannelPipeline pipelineOf(SqlConnection connection) {
     var transport = (SocketConnectionBase) ((SqlConnectionInternal) connection).unwrap().unwrap();
     return transport.socket().channelHandlerContext().pipeline();
   }

@@ -1,5 +1,6 @@
 package io.kintsugi.contract.metadata;
 
+import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -108,12 +109,17 @@ public final class JournalContract {
   /// @param witnessed also record the sequence number in every origin's membership file, so that
   ///   any one origin reveals a database that lacks these changes. Slow origins are not waited for
   /// @param seal the witnesses also record that no change follows without notice; null means false
-  public record SyncJournal(boolean oneNodeSuffices, boolean witnessed, @Nullable Boolean seal) {
-    public static final SyncJournal WITNESSED = new SyncJournal(false, true, null);
-    public static final SyncJournal SEALED = new SyncJournal(false, true, true);
+  /// @param committed the only change that the caller waits for, to spare the journal reading it
+  public record SyncJournal(
+      boolean oneNodeSuffices,
+      boolean witnessed,
+      @Nullable Boolean seal,
+      @Nullable Change committed) {
+    public static final SyncJournal WITNESSED = new SyncJournal(false, true, null, null);
+    public static final SyncJournal SEALED = new SyncJournal(false, true, true, null);
 
     public SyncJournal(boolean oneNodeSuffices) {
-      this(oneNodeSuffices, false, null);
+      this(oneNodeSuffices, false, null, null);
     }
 
     public SyncJournal() {

@@ -658,7 +658,8 @@ final class JournalCoordinator {
   }
 
   private Future<JournalSynced> sync(SyncJournal request) {
-    return (request.oneNodeSuffices() ? replicator.sync() : replicator.syncAcrossNodes())
+    var synced = replicator.sync(request.committed());
+    return (request.oneNodeSuffices() ? synced : synced.compose(replicator::requireSpread))
         .compose(seq -> tellWitnesses(request, seq).map(new JournalSynced(seq)));
   }
 

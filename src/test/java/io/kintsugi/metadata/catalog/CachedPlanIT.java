@@ -133,6 +133,28 @@ class CachedPlanIT {
         .isZero();
   }
 
+  /// A statement runs its table's triggers and opens its indexes even if it changes no row.
+  @Test
+  void plainDeleteRunsNoWriteThatCannotMatch() {
+    catalog.put(session, "plain", "a");
+    catalog.sql(
+        """
+        CREATE TABLE run (statement text);
+        CREATE FUNCTION record_run() RETURNS trigger LANGUAGE plpgsql AS
+          'BEGIN INSERT INTO run VALUES (TG_OP || TG_TABLE_NAME); RETURN NULL; END';
+        CREATE TRIGGER record_run AFTER INSERT OR UPDATE OR DELETE ON version EXECUTE FUNCTION record_run();
+        CREATE TRIGGER record_run AFTER INSERT OR UPDATE OR DELETE ON object EXECUTE FUNCTION record_run();
+        CREATE TRIGGER record_run AFTER INSERT OR UPDATE OR DELETE ON segment EXECUTE FUNCTION record_run();
+        CREATE TRIGGER record_run AFTER INSERT OR UPDATE OR DELETE ON heal_task EXECUTE FUNCTION record_run()
+        """);
+
+    catalog.call(
+        DELETE_OBJECTS, new DeleteObjects("plain", List.of(new DeleteKey("a", null, NONE))));
+
+    // One each for the key, the version and the segment.
+    assertThat(catalog.sql("SELECT count(*) FROM run")).isEqualTo(3);
+  }
+
   @ParameterizedTest
   @ValueSource(strings = {"never", "while empty", "after growth"})
   void requestsReadFewRowsOfAGrownStore(String analyzed) {

@@ -180,6 +180,28 @@ class JournalVerticleTest {
   }
 
   @Test
+  void handedChangeIsWrittenWithoutAReadUnlessEarlierOnesAreMissing() {
+    start();
+    catalog.commitChanges(1);
+    sync();
+    catalog.hidesChanges = true;
+    catalog.commitChanges(4);
+
+    // The journal ignores the change while one of its polls is running.
+    var next = new SyncJournal(false, false, null, catalog.changeAt(2));
+    awaitCondition(() -> bus.request(JournalContract.SYNC, next).await().seq() == 2);
+    catalog.hidesChanges = false;
+    var afterGap = new SyncJournal(false, false, null, catalog.changeAt(4));
+    assertThat(bus.request(JournalContract.SYNC, afterGap).await().seq()).isEqualTo(5);
+
+    stop();
+    catalog.reset(NEW_CLUSTER);
+    start();
+    assertThat(rebuild(new StartRebuild(false, false, false)).error()).isNull();
+    assertThat(catalog.seqs()).isEqualTo(upTo(5));
+  }
+
+  @Test
   void writesOneFilePerRecordOnNonAppendableOrigins() {
     disks.nonAppendable.addAll(IntStream.rangeClosed(1, DISKS).mapToObj(i -> "disk-" + i).toList());
     loseCatalogAfter(4);

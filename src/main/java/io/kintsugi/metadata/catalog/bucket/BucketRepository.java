@@ -139,31 +139,43 @@ public final class BucketRepository {
     var documents =
         request.documents().entrySet().stream()
             .collect(Collectors.toMap(entry -> entry.getKey().storedName(), Map.Entry::getValue));
+    var name = request.name();
     return db.withGenericPlans()
-        .inTransaction(tx ->
-            lockName(tx, request.name())
-                .compose(_ -> failIf(tx, FIND_TREE, request.name(), nameTaken(request.name())))
-                .compose(_ -> chooseLayout(tx, given))
-                .compose(layout -> insert(tx, request, layout, bucketClass))
-                .map(rows -> requireInserted(rows, request.name()))
-                .compose(row -> SiteWriteFence.pass(tx, request.name(), byReplication).map(row))
-                .compose(row -> FormerBucketRights.requireNone(env, tx, request).map(row))
-                .compose(row -> BucketDocumentRepository.adoptNames(tx, request.name()).map(row))
-                .compose(row ->
-                    row.getValue("soft_delete_seconds") == null
-                        ? Future.succeededFuture(row)
-                        : DeletedBuckets.requireRoom(tx, request).map(row))
-                .compose(row ->
-                    BucketDocumentRepository.awaitNameReleased(tx, request.name())
-                        .compose(_ ->
-                            DocumentQuota.requireRoom(
-                                tx, request.name(), "", String.join("", documents.values())))
-                        .compose(
-                            _ -> BucketDocumentRepository.insertAll(tx, request.name(), documents))
-                        .compose(_ -> logChange(tx, row, ChangeKind.BUCKET_CREATED, documents)))
-                .compose(row -> DeletedBuckets.dropEmptyPredecessor(tx, request.name()).map(row))
-                .compose(row -> UserQuotaRepository.requireWithinBucketLimit(tx, request).map(row))
-                .map(BucketRepository::toBucket));
+        .inTransaction(tx -> {
+          var locked = lockName(tx, name);
+          var noTree = failIf(tx, FIND_TREE, name, nameTaken(name));
+          var layout = chooseLayout(tx, given);
+          return Future.join(locked, noTree, layout)
+              .compose(_ -> insert(tx, request, layout.result(), bucketClass))
+              .map(rows -> requireInserted(rows, name))
+              .compose(row -> admit(tx, request, row, byReplication).map(row))
+              .compose(row -> finishCreation(tx, request, row, documents).map(row))
+              .map(BucketRepository::toBucket);
+        });
+  }
+
+  /// Makes the checks that follow the insertion of a bucket's row.
+  private Future<?> admit(SqlConnection tx, CreateBucket request, Row row, boolean byReplication) {
+    return Future.join(
+        SiteWriteFence.pass(tx, request.name(), byReplication),
+        FormerBucketRights.requireNone(env, tx, request),
+        BucketDocumentRepository.adoptNames(tx, request.name()),
+        row.getValue("soft_delete_seconds") == null
+            ? Future.succeededFuture()
+            : DeletedBuckets.requireRoom(tx, request));
+  }
+
+  private static Future<?> finishCreation(
+      SqlConnection tx, CreateBucket request, Row row, Map<String, String> documents) {
+    var name = request.name();
+    return BucketDocumentRepository.awaitNameReleased(tx, name)
+        .compose(_ -> DocumentQuota.requireRoom(tx, name, "", String.join("", documents.values())))
+        .compose(_ ->
+            Future.join(
+                BucketDocumentRepository.insertAll(tx, name, documents),
+                logChange(tx, row, ChangeKind.BUCKET_CREATED, documents),
+                DeletedBuckets.dropEmptyPredecessor(tx, name),
+                UserQuotaRepository.requireWithinBucketLimit(tx, request)));
   }
 
   /// The default follows the current size of the pool. A configured origin counts even if it has
@@ -369,6 +381,9 @@ public final class BucketRepository {
     AdvisoryLocks.lockExclusive(tx, name);
     var passed = SiteWriteFence.pass(tx, name, byReplication);
     return Database.run(tx, LOCK_FOR_DELETION, name)
+        // After an SQL error in the fence, this statement only says that the transaction is
+        // aborted.
+        .recover(cause -> passed.compose(_ -> Future.failedFuture(cause)))
         .compose(rows -> passed.map(requireRow(rows, name)))
         .compose(row -> {
           int bucketId = row.getInteger(0);
@@ -379,8 +394,9 @@ public final class BucketRepository {
           return aborted.compose(again ->
               again
                   ? Future.succeededFuture(true)
-                  : FormerBucketRights.record(tx, name, deleter)
-                      .compose(_ -> deleteIfEmpty(tx, bucketId, name))
+                  : Future.join(
+                          FormerBucketRights.record(tx, name, deleter),
+                          deleteIfEmpty(tx, bucketId, name))
                       .map(false));
         });
   }

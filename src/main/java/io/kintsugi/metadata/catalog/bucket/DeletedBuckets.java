@@ -125,8 +125,9 @@ public final class DeletedBuckets {
   /// versions.
   public static Future<?> dropEmptyPredecessor(SqlConnection tx, String name) {
     var sql = "SELECT drop_deleted_bucket(bucket_id, deleted_seq) FROM (SELECT *";
-    return Database.run(tx, "SELECT mark_name_reused($1)", name)
-        .compose(_ -> Database.run(tx, sql + FROM_PREDECESSOR + ") predecessor", name));
+    return Future.all(
+        Database.run(tx, "SELECT mark_name_reused($1)", name),
+        Database.run(tx, sql + FROM_PREDECESSOR + ") predecessor", name));
   }
 
   /// Bounds the rows that creating and deleting buckets with soft delete can leave behind.

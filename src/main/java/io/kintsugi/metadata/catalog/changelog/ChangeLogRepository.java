@@ -24,6 +24,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.metadata.catalog.db.CatalogRollbackDetector;
 import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.Logged;
 import io.kintsugi.metadata.catalog.db.SynchronousReplication;
 import io.kintsugi.metadata.catalog.digest.DigestDocuments;
 import io.vertx.core.Future;
@@ -251,6 +252,21 @@ public final class ChangeLogRepository {
   /// TIMEOUT.
   public <A> Future<A> awaitJournal(A response) {
     return awaitJournal(response, new SyncJournal());
+  }
+
+  /// Like [#awaitJournal(Object)], and hands the change over if it continues what the journal has
+  /// read. In a cluster the journal reads it, because its own node must check for a rollback.
+  public <A extends Record> Future<A> handOver(Logged<A> logged) {
+    var change = logged.change();
+    if (change == null
+        || env.bus().isClustered()
+        || !rollbackDetector.isNewestRead(change.seq() - 1, logged.previousAt())) {
+      return awaitJournal(logged.result());
+    }
+    var watermark = rollbackDetector.watermark();
+    rollbackDetector.checkChange(change.seq(), change.at(), watermark);
+    rollbackDetector.recordCommit(change.seq(), watermark);
+    return awaitJournal(logged.result(), new SyncJournal(false, false, null, change));
   }
 
   public <A> Future<A> awaitJournal(A response, SyncJournal sync) {

@@ -8,17 +8,20 @@ import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TEXT;
 import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TIME;
 
 import io.kintsugi.common.transfer.MetadataEntries;
+import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.model.bucket.BucketUsage;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.PartCommitted;
 import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.Logged;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
 import io.kintsugi.metadata.catalog.digest.DigestColumns;
 import io.kintsugi.metadata.catalog.digest.DigestDocuments;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
+import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.SqlConnection;
 import java.time.ZoneOffset;
 import java.util.Comparator;
@@ -34,7 +37,7 @@ import org.jspecify.annotations.Nullable;
 /// Appending locks the global sequence counter until COMMIT, which makes sequence order equal
 /// commit order. It must therefore be the transaction's last statement.
 public final class ChangeSequencer {
-  private static final String SQL =
+  private static final String LOG_CHANGES =
       """
       WITH allocated AS (
         UPDATE change_sequence SET seq = seq + $1, written = written OR $2 RETURNING seq - $1
@@ -43,7 +46,12 @@ public final class ChangeSequencer {
         INSERT INTO change (seq, kind, body)
         SELECT base + i, kind, body::json
           FROM allocated, unnest($3::text[], $4::text[]) WITH ORDINALITY AS u(kind, body, i)
-      ), inserted AS (
+      )
+      """;
+
+  private static final String INSERT_VERSIONS =
+      """
+      , inserted AS (
         INSERT INTO version (version_id, bucket_id, key, size_bytes, etag, content_type, headers,
                              metadata, created, segments, part_sizes, marker, null_version, seq,
                              attributes, committed, data_id)
@@ -58,7 +66,6 @@ public final class ChangeSequencer {
                AS u(version_id, bucket_id, key, size_bytes, etag, content_type, headers,
                     metadata, created, segments, part_sizes, marker, null_version, i, attributes, data_id)
       )
-      SELECT base FROM allocated
       """;
 
   /// Deletes the versions in the CTE `removed`, and retains those that are undoable or in a bucket
@@ -78,13 +85,18 @@ public final class ChangeSequencer {
       )
       """;
 
-  private static final String SQL_WITH_DELETIONS =
-      SQL.replace(
-          "SELECT base FROM",
-          ", removed(id, seq, at) AS (SELECT id, base + i, now()"
-              + " FROM allocated, unnest($21::uuid[], $22::int[]) AS u(id, i)), "
-              + MARK_DELETED
-              + "SELECT base FROM");
+  private static final String RESULT =
+      "SELECT base, now(), (SELECT at FROM change WHERE seq = base) FROM allocated";
+
+  // A write to `version` opens its indexes and runs its triggers even if it has no rows, so each
+  // combination has a statement of its own.
+  private static final String APPEND = LOG_CHANGES + RESULT;
+  private static final String APPEND_INSERTING = LOG_CHANGES + INSERT_VERSIONS + RESULT;
+  private static final String APPEND_DELETING = LOG_CHANGES + deleteVersions(5) + RESULT;
+  private static final String APPEND_REPLACING =
+      LOG_CHANGES + INSERT_VERSIONS + deleteVersions(21) + RESULT;
+
+  private record StoredBody(ChangeKind kind, String json) {}
 
   private final UnnestParameters changes = new UnnestParameters(TEXT, TEXT);
   private final UnnestParameters newVersions =
@@ -93,6 +105,17 @@ public final class ChangeSequencer {
   private final UnnestParameters deletedVersions = new UnnestParameters(ID, INT);
   private final BucketUsageCounters usage = new BucketUsageCounters();
   private boolean dataWritten;
+  private @Nullable StoredBody lastChange;
+  private @Nullable Row appended;
+
+  private static String deleteVersions(int firstParameter) {
+    return """
+    , removed(id, seq, at) AS (
+      SELECT id, base + i, now() FROM allocated, unnest($%s::uuid[], $%s::int[]) AS u(id, i)
+    ), %s
+    """
+        .formatted(firstParameter, firstParameter + 1, MARK_DELETED);
+  }
 
   /// A version or delete marker to insert.
   public record NewVersion(
@@ -123,7 +146,8 @@ public final class ChangeSequencer {
 
   private int addChange(ChangeKind kind, Record body, boolean encryptedPart) {
     var json = JsonCodec.encodeToString(kind.bodyType().cast(body));
-    changes.add(kind.storedName(), DigestDocuments.hideChange(json, encryptedPart));
+    lastChange = new StoredBody(kind, DigestDocuments.hideChange(json, encryptedPart));
+    changes.add(kind.storedName(), lastChange.json());
     return changes.size();
   }
 
@@ -195,13 +219,36 @@ public final class ChangeSequencer {
   /// Writes the changes and returns the sequence number that precedes the first one. Fails with
   /// QUOTA_EXCEEDED if they make a bucket grow beyond its quota.
   public Future<Long> append(SqlConnection connection) {
-    var values = newVersions.values(changes.values(changes.size(), dataWritten));
-    var rows =
-        deletedVersions.isEmpty()
-            ? Database.run(connection, SQL, values)
-            : Database.run(connection, SQL_WITH_DELETIONS, deletedVersions.values(values));
+    var values = changes.values(changes.size(), dataWritten);
+    var sql = APPEND;
+    if (!newVersions.isEmpty()) {
+      values = newVersions.values(values);
+      sql = APPEND_INSERTING;
+    }
+    if (!deletedVersions.isEmpty()) {
+      values = deletedVersions.values(values);
+      sql = newVersions.isEmpty() ? APPEND_DELETING : APPEND_REPLACING;
+    }
+    var rows = Database.run(connection, sql, values);
     var counted = usage.apply(connection);
-    return rows.compose(result -> counted.map(result.iterator().next().getLong(0)));
+    return rows.compose(result -> {
+      var row = result.iterator().next();
+      appended = row;
+      return counted.map(row.getLong(0));
+    });
+  }
+
+  /// Attaches the change to the result of the transaction, if [#append] has written exactly one.
+  public <A extends Record> Logged<A> attachTo(A result) {
+    var row = appended;
+    if (changes.size() != 1 || lastChange == null || row == null || row.getValue(2) == null) {
+      return Logged.withoutChange(result);
+    }
+    var at = row.getOffsetDateTime(1).toInstant();
+    // Byte for byte what a read of the change log returns.
+    var body = DigestDocuments.revealChange(lastChange.json());
+    var change = new Change(row.getLong(0) + 1, lastChange.kind().storedName(), at, body);
+    return new Logged<>(result, change, row.getOffsetDateTime(2).toInstant());
   }
 
   public static String toSortedJson(Map<String, String> entries) {

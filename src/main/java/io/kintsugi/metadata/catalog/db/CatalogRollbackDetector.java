@@ -121,6 +121,14 @@ public final class CatalogRollbackDetector {
     }
   }
 
+  /// Returns whether this is the newest change that the journal has read.
+  public boolean isNewestRead(long changeSeq, Instant at) {
+    return enabled
+        && rollbackReason == null
+        && changeSeq == newestReadSeq
+        && at.equals(newestReadAt);
+  }
+
   /// Returns a description of the detected rollback, or null if there is none.
   public @Nullable String rollbackReason() {
     return rollbackReason;

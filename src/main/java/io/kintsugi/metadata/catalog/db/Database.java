@@ -1,6 +1,7 @@
 package io.kintsugi.metadata.catalog.db;
 
 import io.kintsugi.common.sql.DatabaseDamage;
+import io.kintsugi.common.sql.PlanCheckSchedule;
 import io.kintsugi.contract.node.DatabaseContract;
 import io.kintsugi.contract.node.DatabaseContract.DatabaseDamaged;
 import io.kintsugi.core.FailureReason;
@@ -34,8 +35,8 @@ public final class Database {
       "BEGIN; SET LOCAL enable_seqscan = off; SET LOCAL enable_hashjoin = off;"
           + " SET LOCAL enable_mergejoin = off";
 
-  private static final String GENERIC_PLANS =
-      "SET LOCAL plan_cache_mode = force_generic_plan; SELECT discard_outgrown_plans()";
+  private static final String GENERIC_PLANS = "plan_cache_mode = force_generic_plan";
+  private static final String CHECK_PLANS = "; SELECT discard_outgrown_plans()";
 
   /// A generic plan assumes that an array has ten elements. For many more, planning costs little
   /// per element, and a nested loop over two arrays would cost much.
@@ -79,7 +80,7 @@ public final class Database {
   /// statement must have no plan that suits only an average bucket or object, such as one that
   /// filters all keys of a bucket.
   public Database withGenericPlans() {
-    return new Database(pool, env, rollbackDetector, beginSql + "; " + GENERIC_PLANS);
+    return withSetting(GENERIC_PLANS);
   }
 
   /// Returns [#withGenericPlans] if a transaction has few keys or parts, and this view otherwise.
@@ -136,7 +137,13 @@ public final class Database {
 
   /// Enables cached plans for the rest of the transaction, which must access rows only by key.
   public static void useGenericPlans(SqlConnection tx) {
-    tx.query(GENERIC_PLANS).execute();
+    tx.query(withPlanCheck(tx, "SET LOCAL " + GENERIC_PLANS)).execute();
+  }
+
+  private static String withPlanCheck(SqlConnection connection, String settings) {
+    return settings.contains(GENERIC_PLANS) && PlanCheckSchedule.claim(connection)
+        ? settings + CHECK_PLANS
+        : settings;
   }
 
   /// Chooses the plans for the rest of the transaction as [#withPlansFor] does.
@@ -227,7 +234,7 @@ public final class Database {
       Function<SqlConnection, Future<T>> work, RetryState retryState) {
     return pool.getConnection()
         .compose(connection -> {
-          var begun = connection.query(beginSql).execute();
+          var begun = connection.query(withPlanCheck(connection, beginSql)).execute();
           return startWork(work, connection)
               .recover(cause -> Future.failedFuture(begun.failed() ? begun.cause() : cause))
               .compose(result -> begun.map(result))

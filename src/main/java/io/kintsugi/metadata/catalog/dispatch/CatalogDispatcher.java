@@ -16,6 +16,7 @@ import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.metadata.catalog.changelog.CatalogFence;
 import io.kintsugi.metadata.catalog.changelog.ChangeLogRepository;
 import io.kintsugi.metadata.catalog.db.CatalogIntegrityMonitor;
+import io.kintsugi.metadata.catalog.db.Logged;
 import io.kintsugi.metadata.catalog.db.LostRowCheck;
 import io.kintsugi.metadata.catalog.quota.MetadataRateLimiter;
 import io.vertx.core.Future;
@@ -56,26 +57,12 @@ public record CatalogDispatcher(
 
   public <Q extends Record, A extends Record> void handle(
       RpcMethod<Q, A> method, FenceMode mode, Function<Q, Future<A>> handler) {
-    boolean needsRoom = NEED_ROOM.contains(method.address());
-    boolean needsCheckedPages = NEED_CHECKED_PAGES.contains(method.address());
+    var guarded = guard(method, mode, handler);
     env.bus()
         .handle(
             method,
             request -> {
-              if (mode != FenceMode.IGNORE_FENCE) {
-                fence.requireUnfenced();
-              }
-              var pendingCheck = integrity.pendingCheck();
-              if (needsCheckedPages && pendingCheck != null) {
-                throw KintsugiException.unavailable(pendingCheck, FailureReason.CATALOG);
-              }
-              var handled =
-                  needsRoom ? space.ifRoom(() -> handler.apply(request)) : handler.apply(request);
-              var response = handled.recover(lostRows::onFailure);
-              if (mode != FenceMode.IGNORE_FENCE && mode != FenceMode.CHECK_FENCE) {
-                // A request that fails may still have committed.
-                response.onComplete(_ -> changeLog.announceEvents());
-              }
+              var response = guarded.apply(request);
               return switch (mode) {
                 case IGNORE_FENCE, CHECK_FENCE -> response;
                 case JOURNAL_ASYNC -> response.map(changeLog::notifyJournal);
@@ -85,6 +72,36 @@ public record CatalogDispatcher(
                         result -> changeLog.awaitJournal(result, new SyncJournal(true)));
               };
             });
+  }
+
+  /// Registers a frequent method with [FenceMode#JOURNAL_SYNC] that passes its change to the
+  /// journal.
+  public <Q extends Record, A extends Record> void handleLogged(
+      RpcMethod<Q, A> method, Function<Q, Future<Logged<A>>> handler) {
+    var guarded = guard(method, FenceMode.JOURNAL_SYNC, handler);
+    env.bus().handle(method, request -> guarded.apply(request).compose(changeLog::handOver));
+  }
+
+  private <Q extends Record, T> Function<Q, Future<T>> guard(
+      RpcMethod<Q, ?> method, FenceMode mode, Function<Q, Future<T>> handler) {
+    boolean needsRoom = NEED_ROOM.contains(method.address());
+    boolean needsCheckedPages = NEED_CHECKED_PAGES.contains(method.address());
+    return request -> {
+      if (mode != FenceMode.IGNORE_FENCE) {
+        fence.requireUnfenced();
+      }
+      var pendingCheck = integrity.pendingCheck();
+      if (needsCheckedPages && pendingCheck != null) {
+        throw KintsugiException.unavailable(pendingCheck, FailureReason.CATALOG);
+      }
+      var handled = needsRoom ? space.ifRoom(() -> handler.apply(request)) : handler.apply(request);
+      var response = handled.recover(lostRows::onFailure);
+      if (mode != FenceMode.IGNORE_FENCE && mode != FenceMode.CHECK_FENCE) {
+        // A request that fails may still have committed.
+        response.onComplete(_ -> changeLog.announceEvents());
+      }
+      return response;
+    };
   }
 
   /// Invalidates cached documents after a change, even a failed one, whose outcome may be unknown.

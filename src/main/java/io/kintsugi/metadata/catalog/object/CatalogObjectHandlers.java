@@ -124,7 +124,7 @@ public final class CatalogObjectHandlers {
         CHECK_FENCE,
         request -> objects.head(request).recover(integrity::onLookupFailed));
     var deleter = new ObjectDeleter(databases.general(), dispatcher.env());
-    dispatcher.handle(CatalogContract.DELETE_OBJECTS, JOURNAL_SYNC, deleter::delete);
+    dispatcher.handleLogged(CatalogContract.DELETE_OBJECTS, deleter::delete);
     Function<ShareVersions, Future<ShareResults>> share =
         request -> {
           Function<SqlConnection, Future<ShareResults>> transaction =
@@ -145,21 +145,18 @@ public final class CatalogObjectHandlers {
     var updater =
         new VersionAttributeUpdater(
             databases.general().withGenericPlans(), dispatcher.env(), retentionCap);
-    dispatcher.handle(
+    dispatcher.handleLogged(
         CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES,
-        JOURNAL_SYNC,
         dispatcher
             .metadataRate()
             .byBucket(
                 UpdateVersionAttributes::bucket,
                 request -> updater.update(request, /* byReplication= */ false)));
-    dispatcher.handle(
+    dispatcher.handleLogged(
         SiteBucketContract.UPDATE_REPLICA_ATTRIBUTES,
-        JOURNAL_SYNC,
         request -> updater.update(request, /* byReplication= */ true));
-    dispatcher.handle(
+    dispatcher.handleLogged(
         SiteBucketContract.DELETE_REPLICA_OBJECTS,
-        JOURNAL_SYNC,
         new ObjectDeleter(databases.general(), dispatcher.env(), ObjectDeleter.Requester.PRIMARY)
             ::delete);
   }
@@ -205,23 +202,20 @@ public final class CatalogObjectHandlers {
     // upload.
     var partQueues = new KeyedSerialExecutor();
     var partCount = new AtomicInteger();
-    dispatcher.handle(
+    dispatcher.handleLogged(
         CatalogMultipartContract.COMMIT_PART,
-        JOURNAL_SYNC,
         part -> {
           int queue = Math.floorMod(partCount.getAndIncrement(), CONCURRENT_PART_COMMITS);
           return lostRows.checkUpload(
               part.uploadId(),
               partQueues.submit(Integer.toString(queue), () -> uploads.commitPart(part)));
         });
-    dispatcher.handle(
+    dispatcher.handleLogged(
         CatalogMultipartContract.CREATE_UPLOAD,
-        JOURNAL_SYNC,
         dispatcher.metadataRate().byBucket(CreateUpload::bucket, uploads::create));
     var completer = new MultipartCompleter(databases.general(), dispatcher.env(), retentionCap);
-    dispatcher.handle(
+    dispatcher.handleLogged(
         CatalogMultipartContract.COMPLETE_UPLOAD,
-        JOURNAL_SYNC,
         request -> lostRows.checkUpload(request.uploadId(), completer.complete(request)));
     dispatcher.handle(
         CatalogMultipartContract.ABORT_UPLOAD,

@@ -60,8 +60,8 @@ public final class LostCommitRepository {
 
   private static final String RECORD_DELETIONS =
       """
-      INSERT INTO doubted_deletion SELECT $1, key FROM unnest($2::text[]) key
-       WHERE EXISTS (SELECT FROM doubted_session) ORDER BY key ON CONFLICT DO NOTHING
+      INSERT INTO doubted_deletion SELECT bucket_id, key FROM bucket, unnest($2::text[]) key
+       WHERE name = $1 AND EXISTS (SELECT FROM doubted_session) ORDER BY key ON CONFLICT DO NOTHING
       """;
 
   /// Reaches the versions that were deleted before the doubt arose through the dead segments,
@@ -120,8 +120,8 @@ public final class LostCommitRepository {
   }
 
   /// Keeps a lost commit from undoing a delete, even one that found nothing to delete.
-  static Future<?> recordDeletions(SqlConnection tx, int bucketId, String[] keys) {
-    return Database.run(tx, RECORD_DELETIONS, bucketId, keys);
+  static Future<?> recordDeletions(SqlConnection tx, String bucket, String[] keys) {
+    return Database.run(tx, RECORD_DELETIONS, bucket, keys);
   }
 
   private Future<DoubtedSessions> list(ListDoubtedSessions request) {

@@ -25,6 +25,7 @@ import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.Logged;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
 import io.kintsugi.metadata.catalog.digest.DigestColumns;
@@ -76,6 +77,9 @@ public final class MultipartCompleter {
        WHERE s.write_id = f.write_id AND s.live
       """;
 
+  /// The ETag of so many parts is computed in less time than a hop to another thread takes.
+  private static final int MAX_INLINE_PARTS = 100;
+
   private final Database db;
   private final RetentionCap retentionCap;
   private final RuntimeEnvironment env;
@@ -110,7 +114,7 @@ public final class MultipartCompleter {
     }
   }
 
-  public Future<CommitResult> complete(CompleteUpload request) {
+  public Future<Logged<CommitResult>> complete(CompleteUpload request) {
     var uploadId = MultipartUploadRepository.parseId(request.uploadId());
     return computeEtag(request.parts())
         .compose(etag ->
@@ -122,12 +126,15 @@ public final class MultipartCompleter {
   /// Returns a placeholder if an ETag is malformed; part validation rejects the request later.
   private Future<String> computeEtag(List<PartRef> parts) {
     boolean allMd5 = parts.stream().allMatch(ref -> ref.etag().matches("[0-9a-fA-F]{32}"));
-    return allMd5
-        ? env.compute(() -> MultipartPartValidator.multipartEtag(parts))
-        : Future.succeededFuture("");
+    if (!allMd5) {
+      return Future.succeededFuture("");
+    }
+    return parts.size() <= MAX_INLINE_PARTS
+        ? Future.succeededFuture(MultipartPartValidator.multipartEtag(parts))
+        : env.compute(() -> MultipartPartValidator.multipartEtag(parts));
   }
 
-  private Future<CommitResult> completeLocked(
+  private Future<Logged<CommitResult>> completeLocked(
       SqlConnection tx, CompleteUpload request, UUID uploadId, String etag) {
     var bucket = ObjectRowMapper.lockBucket(tx, request.bucket());
     var uploads =
@@ -150,7 +157,7 @@ public final class MultipartCompleter {
             throw CatalogErrors.bucketNotFound(request.bucket());
           }
           return switch (MultipartUploadRepository.UploadState.of(row)) {
-            case COMPLETED -> findPreviousResult(tx, request, row);
+            case COMPLETED -> findPreviousResult(tx, request, row).map(Logged::withoutChange);
             case OPEN ->
                 createVersion(
                     tx,
@@ -199,7 +206,8 @@ public final class MultipartCompleter {
     return storedParts;
   }
 
-  private Future<CommitResult> createVersion(SqlConnection tx, LockedUpload locked, String etag) {
+  private Future<Logged<CommitResult>> createVersion(
+      SqlConnection tx, LockedUpload locked, String etag) {
     var request = locked.request();
     var attributes = MultipartUploadRepository.toUpload(locked.upload()).info().attributes();
     if (ImportAttributes.isImported(attributes) && !Boolean.TRUE.equals(request.byImport())) {
@@ -257,7 +265,7 @@ public final class MultipartCompleter {
         transition.nullVersion());
   }
 
-  private static Future<CommitResult> write(
+  private static Future<Logged<CommitResult>> write(
       SqlConnection tx,
       LockedUpload locked,
       DeletePlan plan,
@@ -291,7 +299,8 @@ public final class MultipartCompleter {
                 SqlIds.hex(versionId),
                 baseSeq + 1,
                 newVersion.info(),
-                locked.bucket().versioning().publicId(versionId, transition.nullVersion())));
+                locked.bucket().versioning().publicId(versionId, transition.nullVersion())))
+        .map(sequencer::attachTo);
   }
 
   /// Only an object with a checksum keeps the encoded checksums of its parts.

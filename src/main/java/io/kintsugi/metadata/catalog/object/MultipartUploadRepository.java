@@ -37,6 +37,7 @@ import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.Logged;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.db.TransactionConflictException;
@@ -161,7 +162,7 @@ public final class MultipartUploadRepository {
   }
 
   /// Creates an upload. Its id starts with a timestamp, so the uploads of a key sort by age.
-  public Future<Upload> create(CreateUpload request) {
+  public Future<Logged<Upload>> create(CreateUpload request) {
     SqlIds.requireKey(request.key());
     CommitDecision.requireInfo(request.info());
     var info = request.info();
@@ -203,7 +204,7 @@ public final class MultipartUploadRepository {
               .map(rows -> toUpload(rows.iterator().next()))
               .compose(upload -> {
                 sequencer.addChange(ChangeKind.UPLOAD_CREATED, toChange(upload));
-                return sequencer.append(tx).map(upload);
+                return sequencer.append(tx).map(_ -> sequencer.attachTo(upload));
               });
         });
   }
@@ -310,12 +311,12 @@ public final class MultipartUploadRepository {
   }
 
   /// Commits a part. Follows the global lock order: session, upload, part.
-  public Future<Part> commitPart(CommitPart request) {
+  public Future<Logged<Part>> commitPart(CommitPart request) {
     requirePart(request);
     var uploadId = parseId(request.uploadId());
     var partId = SqlIds.uuid(request.segments().getFirst().writeId());
     return db.withPlansFor(request.segments().size())
-        .<Part>inTransaction(tx -> {
+        .<Logged<Part>>inTransaction(tx -> {
           var sessions = WriteSessionRepository.lock(tx, request.sessionId());
           var fence = Database.run(tx, "SELECT site_write_fence($1)", request.bucket());
           var uploads =
@@ -330,12 +331,13 @@ public final class MultipartUploadRepository {
               .compose(_ -> {
                 for (var row : existing.result()) {
                   return Future.succeededFuture(
-                      new Part(
-                          request.number(),
-                          request.sizeBytes(),
-                          request.etag(),
-                          row.getOffsetDateTime(0).toInstant(),
-                          BodyChecksum.checksumOf(request.checksum())));
+                      Logged.withoutChange(
+                          new Part(
+                              request.number(),
+                              request.sizeBytes(),
+                              request.etag(),
+                              row.getOffsetDateTime(0).toInstant(),
+                              BodyChecksum.checksumOf(request.checksum()))));
                 }
                 var upload = requireOpen(uploads.result(), request.uploadId());
                 CommitDecision.requireSize(
@@ -378,7 +380,7 @@ public final class MultipartUploadRepository {
     CommitDecision.requireSegments(request.sessionId(), request.segments());
   }
 
-  private static Future<Part> writePart(
+  private static Future<Logged<Part>> writePart(
       SqlConnection tx, CommitPart request, UUID uploadId, UUID partId, Row upload) {
     int bucketId = upload.getInteger("bucket_id");
     var segments = new SegmentRowMapper();
@@ -401,7 +403,7 @@ public final class MultipartUploadRepository {
         })
         .map(_ -> {
           CrashPoint.PART_COMMITTING.hit();
-          return inserted.result();
+          return sequencer.attachTo(inserted.result());
         });
   }
 

@@ -16,6 +16,7 @@ import io.kintsugi.metadata.catalog.changelog.BucketUsageCounters;
 import io.kintsugi.metadata.catalog.cluster.TrustedTime;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.Logged;
 import io.kintsugi.metadata.catalog.db.LostRowCheck;
 import io.kintsugi.metadata.catalog.db.RequestBatcher;
 import io.kintsugi.metadata.catalog.db.SqlIds;
@@ -26,6 +27,7 @@ import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
 import io.kintsugi.metadata.catalog.quota.MetadataRateLimiter;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -107,6 +109,17 @@ public final class ObjectDeleter {
       DELETE FROM object o USING next n WHERE o.ctid = n.head AND n.version_id IS NULL
       """;
 
+  /// Deletes the keys that have no older version, for much less than [#PROMOTE] costs.
+  private static final String REMOVE_HEADS =
+      """
+      DELETE FROM object o USING (
+        SELECT (SELECT ctid FROM object WHERE bucket_id = $1 AND key = u.key) AS head
+          FROM unnest($2::text[]) AS u(key) WHERE (
+            SELECT true FROM version v WHERE v.bucket_id = $1 AND v.key = u.key AND v.noncurrent
+             ORDER BY v.seq DESC LIMIT 1) IS NULL OFFSET 0) n
+       WHERE o.ctid = n.head
+      """;
+
   /// On whose behalf a deleter works.
   enum Requester {
     /// A client, or an expiry rule that one has set.
@@ -123,7 +136,7 @@ public final class ObjectDeleter {
   private final RuntimeEnvironment env;
   private final Requester requester;
   private final MetadataRateLimiter markerRate;
-  private final RequestBatcher<QueuedKey, DeletedKey> batcher =
+  private final RequestBatcher<QueuedKey, Logged<DeleteResult>> batcher =
       new RequestBatcher<>(this::runBatch);
 
   /// Orders the requests for one key. In one batch they would share a delete marker, and a retry
@@ -147,7 +160,7 @@ public final class ObjectDeleter {
   }
 
   /// Concurrent requests for one key each share a transaction.
-  public Future<DeleteResult> delete(DeleteObjects request) {
+  public Future<Logged<DeleteResult>> delete(DeleteObjects request) {
     CatalogErrors.requireAtMost(MAX_KEYS, request.keys(), "keys");
     request.keys().forEach(key -> SqlIds.requireText("key", key.key()));
     SqlIds.requireText("bucket", request.bucket());
@@ -155,24 +168,26 @@ public final class ObjectDeleter {
       return runTransaction(request, env.nanos());
     }
     var queued = new QueuedKey(request.keys().getFirst(), env.nanos());
-    return keyQueues
-        .submit(
-            request.bucket() + "/" + queued.key().key(),
-            () -> batcher.submit(request.bucket(), queued))
-        .map(deleted -> new DeleteResult(List.of(deleted)));
+    return keyQueues.submit(
+        request.bucket() + "/" + queued.key().key(),
+        () -> batcher.submit(request.bucket(), queued));
   }
 
-  private Future<List<DeletedKey>> runBatch(String bucket, List<QueuedKey> batch) {
+  private Future<List<Logged<DeleteResult>>> runBatch(String bucket, List<QueuedKey> batch) {
     var request = new DeleteObjects(bucket, batch.stream().map(QueuedKey::key).toList());
     long oldestNanos = batch.stream().mapToLong(QueuedKey::receivedNanos).min().orElseThrow();
-    return runTransaction(request, oldestNanos).map(DeleteResult::keys);
+    return runTransaction(request, oldestNanos)
+        .map(logged ->
+            logged.result().keys().stream()
+                .map(key -> logged.with(new DeleteResult(List.of(key))))
+                .toList());
   }
 
   private boolean isInTime(long receivedNanos) {
     return env.nanos() - receivedNanos <= DEADLINE.toNanos();
   }
 
-  private DeleteResult requireInTime(DeleteResult result, long receivedNanos) {
+  private <T> T requireInTime(T result, long receivedNanos) {
     if (!isInTime(receivedNanos)) {
       throw KintsugiException.unavailable(
           "The delete waited too long for the catalog and was not applied in full. Retry it.");
@@ -180,18 +195,10 @@ public final class ObjectDeleter {
     return result;
   }
 
-  private Future<DeleteResult> runTransaction(DeleteObjects request, long receivedNanos) {
+  private Future<Logged<DeleteResult>> runTransaction(DeleteObjects request, long receivedNanos) {
     // A retry after an in-doubt commit could delete an object written since.
     return db.withPlansFor(request.keys().size())
-        .inTransactionAtMostOnce(tx ->
-            ObjectRowMapper.lockWritableBucket(tx, request.bucket(), requester == Requester.PRIMARY)
-                .compose(bucket ->
-                    plan(tx, bucket, request, /* expiry= */ false)
-                        .compose(plan ->
-                            request.keys().size() > 1 && plan.deletedBytes() > MAX_TRANSACTION_BYTES
-                                ? Future.succeededFuture(Optional.<DeleteResult>empty())
-                                : execute(tx, bucket, plan)
-                                    .map(done -> Optional.of(requireInTime(done, receivedNanos))))))
+        .inTransactionAtMostOnce(tx -> deleteUnlessTooLarge(tx, request, receivedNanos))
         .onSuccess(_ -> CrashPoint.DELETE_COMMITTED.hit())
         // Another transaction took the room. The next plan refuses only the markers that need it.
         .recover(cause ->
@@ -204,15 +211,31 @@ public final class ObjectDeleter {
                 : runInHalves(request, receivedNanos));
   }
 
+  private Future<Optional<Logged<DeleteResult>>> deleteUnlessTooLarge(
+      SqlConnection tx, DeleteObjects request, long receivedNanos) {
+    var locked =
+        ObjectRowMapper.lockWritableBucket(tx, request.bucket(), requester == Requester.PRIMARY);
+    var heads = lockKeys(tx, request);
+    return locked
+        .compose(bucket -> plan(tx, bucket, heads, request, /* expiry= */ false))
+        .compose(plan ->
+            request.keys().size() > 1 && plan.deletedBytes() > MAX_TRANSACTION_BYTES
+                ? Future.succeededFuture(Optional.<Logged<DeleteResult>>empty())
+                : execute(tx, locked.result(), plan)
+                    .map(done ->
+                        Optional.of(
+                            plan.sequencer().attachTo(requireInTime(done, receivedNanos)))));
+  }
+
   /// What is deleted before the deadline stays deleted, so that each retry gets further.
-  private Future<DeleteResult> runInHalves(DeleteObjects request, long receivedNanos) {
+  private Future<Logged<DeleteResult>> runInHalves(DeleteObjects request, long receivedNanos) {
     var deleted = new ArrayList<DeletedKey>();
     return SequentialFutures.forEach(
             SequentialFutures.partition(request.keys(), Math.ceilDiv(request.keys().size(), 2)),
             keys ->
                 runTransaction(new DeleteObjects(request.bucket(), keys), receivedNanos)
-                    .map(half -> deleted.addAll(half.keys())))
-        .map(_ -> new DeleteResult(deleted));
+                    .map(half -> deleted.addAll(half.result().keys())))
+        .map(_ -> Logged.withoutChange(new DeleteResult(deleted)));
   }
 
   /// Locks the keys first, because their versions are stable only under those locks.
@@ -220,12 +243,27 @@ public final class ObjectDeleter {
   /// @param expiry whether a lifecycle rule deletes the keys
   public Future<DeleteResult> planAndExecute(
       SqlConnection tx, LockedBucket bucket, DeleteObjects request, boolean expiry) {
-    return plan(tx, bucket, request, expiry).compose(plan -> execute(tx, bucket, plan));
+    return plan(tx, bucket, lockKeys(tx, request), request, expiry)
+        .compose(plan -> execute(tx, bucket, plan));
+  }
+
+  /// Returns the heads. May be pipelined with the lock of the bucket.
+  private static Future<RowSet<Row>> lockKeys(SqlConnection tx, DeleteObjects request) {
+    var heads = ObjectRowMapper.lockHeads(tx, keys(request));
+    var recorded = LostCommitRepository.recordDeletions(tx, request.bucket(), names(request));
+    return heads.compose(rows -> recorded.map(rows));
+  }
+
+  private static String[] names(DeleteObjects request) {
+    return request.keys().stream().map(DeleteKey::key).toArray(String[]::new);
   }
 
   private Future<DeletePlan> plan(
-      SqlConnection tx, LockedBucket bucket, DeleteObjects request, boolean expiry) {
-    var heads = ObjectRowMapper.lockHeads(tx, keys(request));
+      SqlConnection tx,
+      LockedBucket bucket,
+      Future<RowSet<Row>> heads,
+      DeleteObjects request,
+      boolean expiry) {
     var noncurrentNulls = findNoncurrentNulls(tx, bucket, request);
     var ids = requestedVersionIds(request);
     Future<? extends Iterable<Row>> noncurrent =
@@ -238,15 +276,12 @@ public final class ObjectDeleter {
         bucket.versioning() == VersioningMode.NEVER
             ? Future.succeededFuture()
             : quotas.load(tx, new String[] {request.bucket()}, new String[0]);
-    var names = request.keys().stream().map(DeleteKey::key).toArray(String[]::new);
     Future<? extends Iterable<Row>> cycles =
         bucket.softDelete() && bucket.versioning() != VersioningMode.NEVER
-            ? Database.run(tx, FIND_MARKER_CYCLES, bucket.id(), names)
+            ? Database.run(tx, FIND_MARKER_CYCLES, bucket.id(), names(request))
             : Future.succeededFuture(List.<Row>of());
     var intact = LostRowCheck.requireVersions(tx, bucket.id(), request.keys());
-    var recorded = LostCommitRepository.recordDeletions(tx, bucket.id(), names);
-    return Future.all(
-            List.of(heads, noncurrentNulls, noncurrent, imported, usage, cycles, intact, recorded))
+    return Future.all(List.of(heads, noncurrentNulls, noncurrent, imported, usage, cycles, intact))
         .compose(_ -> {
           var plan =
               new DeletePlan(
@@ -348,16 +383,7 @@ public final class ObjectDeleter {
       return Future.succeededFuture(0L);
     }
     var deleted = plan.deletedVersions();
-    var keysToPromote = plan.keysToPromote();
-    var promoted =
-        keysToPromote.isEmpty()
-            ? Future.succeededFuture()
-            : Database.run(
-                tx,
-                PROMOTE,
-                bucket.id(),
-                keysToPromote.toArray(String[]::new),
-                deleted.toArray(UUID[]::new));
+    var promoted = promote(tx, bucket, plan);
     var superseded = ObjectRowMapper.supersede(tx, plan.supersededVersions());
     return Future.all(
             promoted,
@@ -368,6 +394,22 @@ public final class ObjectDeleter {
             DeadSegmentMarker.releaseVersions(tx, deleted, plan.sequencer()))
         .compose(_ -> plan.sequencer().append(tx))
         .onSuccess(_ -> committing.hit());
+  }
+
+  private static Future<?> promote(SqlConnection tx, LockedBucket bucket, DeletePlan plan) {
+    var keys = plan.keysToPromote().toArray(String[]::new);
+    if (keys.length == 0) {
+      return Future.succeededFuture();
+    }
+    var deleted = plan.deletedVersions().toArray(UUID[]::new);
+    if (bucket.versioning() != VersioningMode.NEVER) {
+      return Database.run(tx, PROMOTE, bucket.id(), keys, deleted);
+    }
+    return Database.run(tx, REMOVE_HEADS, bucket.id(), keys)
+        .compose(rows ->
+            rows.rowCount() == keys.length
+                ? Future.succeededFuture(rows)
+                : Database.run(tx, PROMOTE, bucket.id(), keys, deleted));
   }
 
   /// Retries the transaction if one of the keys was created concurrently.

@@ -16,6 +16,7 @@ import io.kintsugi.core.changelog.ObjectChanges.AttributesSet;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.cluster.TrustedTime;
 import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.Logged;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.TransactionConflictException;
 import io.kintsugi.metadata.catalog.digest.DigestColumns;
@@ -55,41 +56,42 @@ public final class VersionAttributeUpdater {
     this.env = env;
   }
 
-  public Future<ObjectHead> update(UpdateVersionAttributes request, boolean byReplication) {
+  public Future<Logged<ObjectHead>> update(UpdateVersionAttributes request, boolean byReplication) {
     SqlIds.requireText("bucket", request.bucket());
     SqlIds.requireText("key", request.key());
     // A retry after an in-doubt commit could change a version written since.
-    return db.inTransactionAtMostOnce(tx ->
-        ObjectRowMapper.lockWritableBucket(tx, request.bucket(), byReplication)
-            .compose(bucket -> {
-              var time = TrustedTime.load(tx, env.clock().instant());
-              return lockVersion(tx, request)
-                  .compose(row -> time.compose(t -> update(tx, bucket, request, row, t.now())));
-            }));
+    return db.inTransactionAtMostOnce(tx -> {
+      var locked = ObjectRowMapper.lockWritableBucket(tx, request.bucket(), byReplication);
+      var time = TrustedTime.load(tx, env.clock().instant());
+      var version = lockVersion(tx, request);
+      return locked.compose(bucket ->
+          time.compose(t -> version.compose(row -> update(tx, bucket, request, row, t.now()))));
+    });
   }
 
   private static Future<Row> lockVersion(SqlConnection tx, UpdateVersionAttributes request) {
     var key = new BucketKey(request.bucket(), request.key());
-    return ObjectRowMapper.lockHeads(tx, Stream.of(key))
-        .compose(heads ->
-            ObjectRepository.findVersion(
-                    (sql, values) -> Database.run(tx, sql, values),
-                    request.bucket(),
-                    request.key(),
-                    request.versionId())
-                .map(row -> {
-                  if (!request.key().equals(row.getString("key"))) {
-                    throw new MisdirectedRowException("version");
-                  }
-                  if (heads.size() == 0) {
-                    // The key was created after the attempt to lock it.
-                    throw new TransactionConflictException();
-                  }
-                  return row;
-                }));
+    var locked = ObjectRowMapper.lockHeads(tx, Stream.of(key));
+    var found =
+        ObjectRepository.findVersion(
+            (sql, values) -> Database.run(tx, sql, values),
+            request.bucket(),
+            request.key(),
+            request.versionId());
+    return locked.compose(heads ->
+        found.map(row -> {
+          if (!request.key().equals(row.getString("key"))) {
+            throw new MisdirectedRowException("version");
+          }
+          if (heads.size() == 0) {
+            // The key was created after the attempt to lock it.
+            throw new TransactionConflictException();
+          }
+          return row;
+        }));
   }
 
-  private Future<ObjectHead> update(
+  private Future<Logged<ObjectHead>> update(
       SqlConnection tx,
       LockedBucket bucket,
       UpdateVersionAttributes request,
@@ -109,7 +111,7 @@ public final class VersionAttributeUpdater {
     CommitDecision.requireAttributes(attributes);
     var head = ObjectRepository.toHead(request.bucket(), row, info.withAttributes(attributes));
     if (attributes.equals(info.attributes())) {
-      return Future.succeededFuture(head);
+      return Future.succeededFuture(Logged.withoutChange(head));
     }
     var change =
         new AttributesSet(
@@ -122,9 +124,8 @@ public final class VersionAttributeUpdater {
           if (growth != 0) {
             sequencer.addUsage(bucket.id(), BucketUsage.ZERO.withExtraEntries(growth));
           }
-          return sequencer.append(tx);
-        })
-        .map(head);
+          return sequencer.append(tx).map(_ -> sequencer.attachTo(head));
+        });
   }
 
   private static @Nullable AttributeEvent toEvent(

@@ -10,6 +10,7 @@ import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.Logged;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.vertx.core.Future;
@@ -89,7 +90,8 @@ public final class MetadataRateLimiter {
   }
 
   private static long entriesOf(Record message) {
-    return Math.max(1, JsonCodec.encode(message).length / METADATA_BYTES_PER_ENTRY);
+    Record sent = message instanceof Logged<?> logged ? logged.result() : message;
+    return Math.max(1, JsonCodec.encode(sent).length / METADATA_BYTES_PER_ENTRY);
   }
 
   private Future<List<QuotaUsage>> findLimits(Subject subject) {

@@ -50,6 +50,11 @@ public final class JournalReplicator {
   private static final int MAX_RECORD_BYTES = 2 * 1024 * 1024;
   private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
+  private static final Duration ACTIVITY_REPORT_INTERVAL = Duration.ofMillis(100);
+
+  /// A change of this size is encoded in less time than a hop to another thread takes.
+  private static final int INLINE_BYTES = 4096;
+
   /// After a failure, an origin is chosen last for this long.
   private static final Duration FAILURE_PENALTY = Duration.ofSeconds(30);
 
@@ -90,6 +95,10 @@ public final class JournalReplicator {
   /// The key generation of new files. It changes only between rounds, before a record is encoded.
   private int generation;
 
+  /// The change after `durableSeq`, if the only caller of the round that is starting has passed it.
+  private @Nullable Change handedOver;
+
+  private Instant activityReportedUntil = Instant.MIN;
   private Instant gatherUntil = Instant.MIN;
   private boolean open;
   private boolean busy;
@@ -246,8 +255,21 @@ public final class JournalReplicator {
 
   /// Completes when every change committed so far is durable on the replicas.
   public Future<Long> sync() {
+    return sync(null);
+  }
+
+  /// Like [#sync()]. A caller that passes a committed change waits only for it and earlier ones.
+  public Future<Long> sync(@Nullable Change committed) {
     if (!open) {
       return Future.failedFuture(stopped());
+    }
+    // Other callers and a running round need the catalog's view.
+    if (committed != null
+        && committed.seq() == durableSeq + 1
+        && !busy
+        && nextRoundWaiters.isEmpty()
+        && !repeatLastChange) {
+      handedOver = committed;
     }
     Promise<Long> promise = Promise.promise();
     nextRoundWaiters.add(promise);
@@ -255,10 +277,15 @@ public final class JournalReplicator {
     return promise.future();
   }
 
-  /// Like [#sync], but fails if the loss of one node could take the changes with it unnoticed. See
-  /// [JournalPlacementPolicy#requiresTwoNodes].
+  /// Like [#sync()], but fails if the loss of one node could take the changes with it unnoticed.
+  /// See [JournalPlacementPolicy#requiresTwoNodes].
   public Future<Long> syncAcrossNodes() {
-    return sync().compose(seq -> spreadSeq >= seq ? Future.succeededFuture(seq) : spread(seq));
+    return sync().compose(this::requireSpread);
+  }
+
+  /// Does the second half of [#syncAcrossNodes] for the durable changes up to `seq`.
+  public Future<Long> requireSpread(long seq) {
+    return spreadSeq >= seq ? Future.succeededFuture(seq) : spread(seq);
   }
 
   private Future<Long> spread(long seq) {
@@ -367,21 +394,33 @@ public final class JournalReplicator {
   private Future<Boolean> replicatePage() {
     boolean repeating = repeatLastChange && spreadSeq < durableSeq;
     repeatLastChange = false;
-    return readChanges(repeating ? durableSeq - 1 : durableSeq)
-        .compose(changes -> {
-          if (changes.changes().isEmpty()) {
-            // A change that has left the change log is in a replicated snapshot.
-            spreadSeq = repeating ? durableSeq : spreadSeq;
-            return Future.succeededFuture(false);
-          }
-          return writeChanges(changes.changes(), Set.of())
-              .map(last -> {
-                assert holds(last >= durableSeq, "durableSeq never falls between starts");
-                durableSeq = last;
-                IdlePacer.reportActivity(env);
-                return changes.more();
-              });
-        });
+    var page =
+        handedOver == null
+            ? readChanges(repeating ? durableSeq - 1 : durableSeq)
+            : Future.succeededFuture(new ChangePage(List.of(handedOver), false));
+    handedOver = null;
+    return page.compose(changes -> {
+      if (changes.changes().isEmpty()) {
+        // A change that has left the change log is in a replicated snapshot.
+        spreadSeq = repeating ? durableSeq : spreadSeq;
+        return Future.succeededFuture(false);
+      }
+      return writeChanges(changes.changes(), Set.of())
+          .map(last -> {
+            assert holds(last >= durableSeq, "durableSeq never falls between starts");
+            durableSeq = last;
+            reportActivity();
+            return changes.more();
+          });
+    });
+  }
+
+  private void reportActivity() {
+    var now = env.monotonicNow();
+    if (now.isAfter(activityReportedUntil)) {
+      activityReportedUntil = now.plus(ACTIVITY_REPORT_INTERVAL);
+      IdlePacer.reportActivity(env);
+    }
   }
 
   Future<ChangePage> readChanges(long after) {
@@ -393,8 +432,12 @@ public final class JournalReplicator {
 
   /// Returns the last sequence number once the changes are durable.
   private Future<Long> writeChanges(List<Change> changes, Set<String> skipped) {
+    boolean small = changes.size() == 1 && changes.getFirst().bodyJson().length() <= INLINE_BYTES;
     return refreshParity(changes)
-        .compose(_ -> env.compute(() -> encodeRecord(changes)))
+        .compose(_ ->
+            small
+                ? Future.succeededFuture(encodeRecord(changes))
+                : env.compute(() -> encodeRecord(changes)))
         .compose(record -> replicate(record, skipped))
         .map(spread -> {
           long last = changes.getLast().seq();
