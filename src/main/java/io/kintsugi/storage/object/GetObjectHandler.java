@@ -30,7 +30,6 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Instant;
 import java.util.BitSet;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// Serves object reads from shards and falls back to the offline cache. It responds only after the
@@ -205,18 +204,32 @@ final class GetObjectHandler {
   }
 
   private boolean isRemote(ObjectEntry entry) {
-    return entry.segments().stream().anyMatch(this::isReadOverNetwork);
+    for (var segment : entry.segments()) {
+      if (isReadOverNetwork(segment)) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /// Remote origins are not read while the others hold `k` shards.
   private boolean isReadOverNetwork(Segment segment) {
-    var holders =
-        segment.locations().stream()
-            .map(location -> readers.origins().find(location.originId()))
-            .filter(Objects::nonNull)
-            .toList();
-    var local = holders.stream().filter(origin -> !origin.remote()).toList();
-    return (local.size() >= segment.layout().k() ? local : holders)
-        .stream().anyMatch(origin -> origin.kind() != OriginKind.LOCAL);
+    int nearShards = 0;
+    boolean remoteUsesNetwork = false;
+    for (var location : segment.locations()) {
+      var origin = readers.origins().find(location.originId());
+      if (origin == null) {
+        continue;
+      }
+      boolean usesNetwork = origin.kind() != OriginKind.LOCAL;
+      if (origin.remote()) {
+        remoteUsesNetwork |= usesNetwork;
+      } else if (usesNetwork) {
+        return true;
+      } else {
+        nearShards++;
+      }
+    }
+    return remoteUsesNetwork && nearShards < segment.layout().k();
   }
 }

@@ -2,7 +2,6 @@ package io.kintsugi.storage.object.read;
 
 import io.kintsugi.common.transfer.ContentReader;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
-import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.format.StripeLayout;
 import io.kintsugi.core.stream.BufferLease;
@@ -41,12 +40,16 @@ public final class ObjectDataReader implements ContentReader {
 
   /// Estimates the peak memory use of a read of this length.
   public static long memoryBytes(ObjectEntry entry, long lengthBytes) {
-    int k = entry.segments().stream().mapToInt(segment -> segment.layout().k()).max().orElse(1);
+    int k = 1;
+    long shardBytes = 0;
+    for (var segment : entry.segments()) {
+      k = Math.max(k, segment.layout().k());
+      shardBytes = Math.max(shardBytes, segment.shardBytes());
+    }
     long blocks = Math.min(BUFFERED_BLOCKS, lengthBytes / StripeLayout.PAYLOAD_BYTES / k + 1);
     long perShardBytes =
         Math.min(blocks * StripeLayout.BLOCK_BYTES, lengthBytes + StripeLayout.BLOCK_HEADER_BYTES);
     // Even the shortest range reads a whole block, and it may cross into a second one.
-    long shardBytes = entry.segments().stream().mapToLong(Segment::shardBytes).max().orElse(0);
     return Math.max(k * perShardBytes, 2 * Math.min(shardBytes, StripeLayout.BLOCK_BYTES));
   }
 

@@ -4,6 +4,7 @@ import io.kintsugi.common.placement.OriginRank;
 import io.kintsugi.common.placement.OriginRouter;
 import io.kintsugi.core.Pure;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.TreeMap;
@@ -114,13 +115,15 @@ sealed interface ReadSourceSelection {
   }
 
   private static ReadSourceSelection chooseReplica(List<Candidate> candidates, boolean explore) {
-    var sorted = candidates.stream().sorted(BEST_FIRST).toList();
-    if (sorted.isEmpty()) {
+    if (candidates.isEmpty()) {
       return new Insufficient();
     }
+    if (!explore) {
+      return new Direct(List.of(Collections.min(candidates, BEST_FIRST)));
+    }
+    var sorted = candidates.stream().sorted(BEST_FIRST).toList();
     boolean useSecondBest =
-        explore
-            && sorted.getFirst().preference() == Preference.GOOD
+        sorted.getFirst().preference() == Preference.GOOD
             && !sorted.get(Math.min(1, sorted.size() - 1)).isPoor()
             && OriginRouter.mayExplore(sorted.stream().map(Candidate::rank).toList());
     return new Direct(List.of(sorted.get(useSecondBest ? 1 : 0)));

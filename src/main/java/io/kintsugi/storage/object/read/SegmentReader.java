@@ -15,7 +15,6 @@ import io.kintsugi.contract.origin.OriginContract.ReadCachedStripe;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.format.ShardHeader;
 import io.kintsugi.core.format.StoragePaths;
 import io.kintsugi.core.format.StripeLayout;
@@ -160,7 +159,7 @@ final class SegmentReader {
 
   private Future<Void> requestCached(
       List<ShardReplica> sources, StripeDecoder decoder, boolean cold) {
-    if (closed || sources.isEmpty() || !sources.stream().allMatch(this::isOnOwnDisk)) {
+    if (closed || sources.isEmpty()) {
       return Future.succeededFuture();
     }
     int stripe = decoder.stripe();
@@ -172,6 +171,9 @@ final class SegmentReader {
     var indexes = new int[sources.size()];
     Arrays.setAll(indexes, i -> sources.get(i).location().index());
     for (var source : sources) {
+      if (!isOnOwnDisk(source)) {
+        return Future.succeededFuture();
+      }
       var span = decoder.spanOf(source.location().index(), indexes);
       cells.add(new CellRange(source.location(), span.from(), span.to()));
     }
@@ -189,7 +191,7 @@ final class SegmentReader {
         .env()
         .bus()
         .request(OriginContract.READ_CACHED_STRIPE, request)
-        .map(cached -> cached.cells().stream().map(InlineBytes::buffer).toList())
+        .map(SegmentReader::buffersOf)
         .andThen(factory.hedging()::recordCachedRead)
         .compose(read -> {
           if (stripe == range.firstStripe()) {
@@ -205,6 +207,12 @@ final class SegmentReader {
           }
         })
         .mapEmpty();
+  }
+
+  private static List<Buffer> buffersOf(OriginContract.CachedStripe stripe) {
+    var buffers = new ArrayList<Buffer>(stripe.cells().size());
+    stripe.cells().forEach(cell -> buffers.add(cell.buffer()));
+    return buffers;
   }
 
   /// Turns the verified spans of consecutive stripes into their requested bytes.

@@ -13,6 +13,7 @@ record SegmentSlice(Segment segment, long offset, long lengthBytes) {
   /// relative to a part.
   static List<SegmentSlice> split(List<Segment> segments, long offset, long lengthBytes) {
     var slices = new ArrayList<SegmentSlice>();
+    long coveredBytes = 0;
     long end = offset + lengthBytes;
     long segmentStart = startOffset(segments);
     for (var segment : segments) {
@@ -20,10 +21,10 @@ record SegmentSlice(Segment segment, long offset, long lengthBytes) {
       long to = Math.min(end, segmentStart + segment.sizeBytes());
       if (from < to) {
         slices.add(new SegmentSlice(segment, from - segmentStart, to - from));
+        coveredBytes += to - from;
       }
       segmentStart += segment.sizeBytes();
     }
-    long coveredBytes = slices.stream().mapToLong(SegmentSlice::lengthBytes).sum();
     if (coveredBytes != lengthBytes) {
       // Otherwise a truncated read would appear complete.
       throw new IllegalArgumentException(

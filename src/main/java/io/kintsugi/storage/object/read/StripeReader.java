@@ -14,6 +14,7 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -158,22 +159,39 @@ final class StripeReader {
 
   private static List<ShardReplica> toReplicas(
       List<ReadSourceSelection.Candidate> shards, Map<String, ShardReplica> usable) {
-    return shards.stream().map(shard -> usable.get(shard.attemptId())).toList();
+    var replicas = new ArrayList<ShardReplica>(shards.size());
+    for (var shard : shards) {
+      replicas.add(Objects.requireNonNull(usable.get(shard.attemptId())));
+    }
+    return replicas;
   }
 
   private List<ReadSourceSelection.Candidate> selectCandidates(Collection<ShardReplica> usable) {
-    remoteInReserve =
-        usable.stream().anyMatch(this::isRemote)
-            && usable.stream()
-                    .filter(this::isResponsiveAndLocal)
-                    .mapToInt(replica -> replica.location().index())
-                    .distinct()
-                    .count()
-                >= k;
-    return usable.stream()
-        .filter(replica -> !remoteInReserve || !isRemote(replica) || arrived.containsKey(replica))
-        .map(this::toCandidate)
-        .toList();
+    remoteInReserve = hasRemote(usable) && countResponsiveLocalShards(usable) >= k;
+    var candidates = new ArrayList<ReadSourceSelection.Candidate>(usable.size());
+    for (var replica : usable) {
+      if (!remoteInReserve || !isRemote(replica) || arrived.containsKey(replica)) {
+        candidates.add(toCandidate(replica));
+      }
+    }
+    return candidates;
+  }
+
+  private boolean hasRemote(Collection<ShardReplica> replicas) {
+    for (var replica : replicas) {
+      if (isRemote(replica)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private long countResponsiveLocalShards(Collection<ShardReplica> replicas) {
+    return replicas.stream()
+        .filter(this::isResponsiveAndLocal)
+        .mapToInt(replica -> replica.location().index())
+        .distinct()
+        .count();
   }
 
   private boolean isRemote(ShardReplica replica) {

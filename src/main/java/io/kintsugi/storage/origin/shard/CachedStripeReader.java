@@ -26,6 +26,7 @@ import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -146,7 +147,9 @@ public final class CachedStripeReader {
 
     void complete(List<Buffer> cells) {
       timer.cancel();
-      if (!result.tryComplete(new CachedStripe(cells.stream().map(InlineBytes::of).toList()))) {
+      var inline = new ArrayList<InlineBytes>(cells.size());
+      cells.forEach(cell -> inline.add(InlineBytes.of(cell)));
+      if (!result.tryComplete(new CachedStripe(inline))) {
         cells.forEach(BufferLease::release);
       }
     }
