@@ -88,8 +88,8 @@ public final class OriginContract {
   public static final RpcMethod<PrefetchShard, ShardPrefetched> PREFETCH_SHARD =
       new RpcMethod<>("origin.call.prefetch-shard.v1", PrefetchShard.class, ShardPrefetched.class);
 
-  /// Reads and verifies blocks of one stripe, if this node's page cache holds all of them. It
-  /// reports no damage: after a miss, the caller uses [#READ_SHARD].
+  /// Reads and verifies blocks of one stripe, if this node's page cache holds all of them or its
+  /// disks load them quickly. It reports no damage: after a miss, the caller uses [#READ_SHARD].
   public static final RpcMethod<ReadCachedStripe, CachedStripe> READ_CACHED_STRIPE =
       new RpcMethod<>(
               "origin.call.read-cached-stripe.v1", ReadCachedStripe.class, CachedStripe.class, 250)
@@ -656,10 +656,15 @@ public final class OriginContract {
   }
 
   /// The payload bytes `from` (inclusive) to `to` (exclusive) of a shard's block.
-  public record CellRange(ShardLocation location, int from, int to) {}
+  ///
+  /// @param loadBlocks how many blocks, from the first requested one on, the disk is asked for if a
+  ///   range is not cached. With 0, the request is a miss instead.
+  public record CellRange(ShardLocation location, int from, int to, int loadBlocks) {}
 
   /// The bytes of each requested range, stripe after stripe, or an empty list for a miss.
-  public record CachedStripe(List<InlineBytes> cells) {
+  ///
+  /// @param loaded whether they had to be read from the disks
+  public record CachedStripe(List<InlineBytes> cells, boolean loaded) {
     public CachedStripe {
       cells = List.copyOf(cells);
     }

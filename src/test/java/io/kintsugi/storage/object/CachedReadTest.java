@@ -8,6 +8,7 @@ import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.object.ObjectContract.GetObject;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.CachedStripe;
+import io.kintsugi.contract.origin.OriginContract.CellRange;
 import io.kintsugi.contract.origin.OriginContract.ReadCachedStripe;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.InlineBytes;
@@ -28,6 +29,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import org.junit.jupiter.api.BeforeEach;
@@ -44,6 +46,7 @@ class CachedReadTest extends ObjectTestBase {
   private final Buffer body = ObjectFixture.randomBytes(1, 6 * STRIPE + 50_000);
   private final AtomicInteger leases = new AtomicInteger();
   private final AtomicInteger requests = new AtomicInteger();
+  private final List<List<Integer>> loadBlocks = new CopyOnWriteArrayList<>();
   private final Map<String, Long> counters = new ConcurrentHashMap<>();
   private volatile Function<ReadCachedStripe, Future<CachedStripe>> middleHandler = this::hit;
 
@@ -63,6 +66,7 @@ class CachedReadTest extends ObjectTestBase {
           OriginContract.READ_CACHED_STRIPE,
           request -> {
             requests.incrementAndGet();
+            loadBlocks.add(request.cells().stream().map(CellRange::loadBlocks).toList());
             return request.stripe() == MIDDLE ? middleHandler.apply(request) : hit(request);
           });
       bus.subscribe(
@@ -132,7 +136,7 @@ class CachedReadTest extends ObjectTestBase {
 
   @Test
   void missSendsTheRestOfTheSegmentToStreams() {
-    middleHandler = _ -> Future.succeededFuture(new CachedStripe(List.of()));
+    middleHandler = _ -> Future.succeededFuture(new CachedStripe(List.of(), false));
 
     assertDownload(0, body.length());
 
@@ -140,6 +144,17 @@ class CachedReadTest extends ObjectTestBase {
     assertThat(streamReads()).isPositive();
     awaitCounted("hit", 2);
     awaitCounted("miss", 1);
+  }
+
+  @Test
+  void shortReadLetsEachDiskLoadOnlyTheBlocksOfItsRange() {
+    middleHandler = request -> hit(request).map(stripe -> new CachedStripe(stripe.cells(), true));
+
+    assertDownload(STRIPE - 10, 3 * STRIPE + 10);
+
+    assertThat(loadBlocks).containsExactly(List.of(3), List.of(3, 2, 2), List.of(1));
+    assertThat(streamReads()).isZero();
+    awaitCounted("loaded", 1);
   }
 
   @Test
@@ -164,10 +179,13 @@ class CachedReadTest extends ObjectTestBase {
 
     middleHandler =
         request ->
-            request.cold() ? hit(request) : Future.succeededFuture(new CachedStripe(List.of()));
+            request.cold()
+                ? hit(request)
+                : Future.succeededFuture(new CachedStripe(List.of(), false));
     assertContent("k", large);
 
     assertThat(prefetches).hasValue(9);
+    assertThat(loadBlocks).containsOnly(List.of(0, 0, 0));
     assertThat(streamReads()).isZero();
   }
 
@@ -180,7 +198,7 @@ class CachedReadTest extends ObjectTestBase {
         _ ->
             fixture
                 .pollUntil(() -> streamReads() > 0, 1500)
-                .map(new CachedStripe(List.of(wrong, wrong, wrong)));
+                .map(new CachedStripe(List.of(wrong, wrong, wrong), false));
 
     assertDownload(0, body.length());
 
@@ -218,7 +236,7 @@ class CachedReadTest extends ObjectTestBase {
         cells.add(lease(file.getBytes(payload + cell.from(), payload + cell.to())));
       }
     }
-    return Future.succeededFuture(new CachedStripe(cells));
+    return Future.succeededFuture(new CachedStripe(cells, false));
   }
 
   private InlineBytes lease(byte[] bytes) {

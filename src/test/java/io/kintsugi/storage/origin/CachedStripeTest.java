@@ -49,7 +49,10 @@ class CachedStripeTest {
   private final AtomicInteger hungOpens = new AtomicInteger();
   private final List<Long> advisedBytes = new CopyOnWriteArrayList<>();
   private volatile boolean hanging;
+  private volatile boolean hangingRead;
+  private volatile boolean evicted;
   private boolean cold;
+  private int loadBlocks;
   private OriginFixture fixture;
 
   @BeforeEach
@@ -69,7 +72,7 @@ class CachedStripeTest {
               released.join();
             }
             var file = cache.openCached(name);
-            return file == null ? null : new AdviceRecorder(file, advisedBytes);
+            return file == null ? null : new ObservedFile(file);
           }
         });
     for (int index = 0; index < 2; index++) {
@@ -146,7 +149,7 @@ class CachedStripeTest {
     assertThat(
             read(
                 new CellRange(
-                    new ShardLocation(0, attempt, "disk-0", "f".repeat(16), true), 0, 10)))
+                    new ShardLocation(0, attempt, "disk-0", "f".repeat(16), true), 0, 10, 0)))
         .isEmpty();
   }
 
@@ -174,6 +177,57 @@ class CachedStripeTest {
         });
     hanging = true;
     assertThat(read(cell(0, 0, CELL), cell(1, 0, CELL))).isEmpty();
+  }
+
+  @Test
+  void uncachedRangeIsLoadedOnlyIfTheRequestAllowsIt() throws Exception {
+    assertHit(cell(0, 0, CELL), cell(1, 0, 10));
+    evicted = true;
+    assertThat(read(cell(0, 0, CELL), cell(1, 0, 10))).isEmpty();
+    assertThat(advisedBytes).isEmpty();
+
+    loadBlocks = 1;
+    assertHit(cell(0, 0, CELL), cell(1, 70_000, 70_010));
+
+    long header = StripeLayout.BLOCK_HEADER_BYTES;
+    assertThat(advisedBytes).containsOnly(header + CELL, header + 131_072);
+  }
+
+  @Test
+  void loadAsksEachDiskOnceForTheFollowingBlocksToo() {
+    evicted = true;
+    loadBlocks = 2;
+
+    Awaitility.await()
+        .until(() -> {
+          advisedBytes.clear();
+          return !read(0, 1, cell(0, 0, CELL), cell(1, 0, CELL)).isEmpty();
+        });
+
+    assertThat(advisedBytes).hasSize(2).containsOnly(2L * StripeLayout.BLOCK_BYTES);
+  }
+
+  @Test
+  void loadedBlockIsVerified() throws Exception {
+    evicted = true;
+    loadBlocks = 1;
+    assertHit(cell(1, 0, 10));
+    var file = shards.file(1);
+    file[PAYLOAD_OFFSET] ^= 1;
+    BlockForgery.updateChecksum(file, ShardFiles.blockOffset(1));
+    store(1, file);
+
+    assertThat(read(cell(1, 0, 10))).isEmpty();
+  }
+
+  @Test
+  void loadDoesNotWaitForAHungDisk() throws Exception {
+    evicted = true;
+    loadBlocks = 1;
+    assertHit(cell(1, 0, 10));
+    hangingRead = true;
+
+    assertThat(read(cell(1, 0, 10))).isEmpty();
   }
 
   @Test
@@ -217,7 +271,14 @@ class CachedStripeTest {
     assertThat(advisedBytes).containsExactly(lengthBytes);
   }
 
-  private record AdviceRecorder(CachedFile file, List<Long> lengths) implements CachedFile {
+  /// Records advice, and simulates a file that is not in the page cache.
+  private final class ObservedFile implements CachedFile {
+    private final CachedFile file;
+
+    ObservedFile(CachedFile file) {
+      this.file = file;
+    }
+
     @Override
     public long sizeBytes() {
       return file.sizeBytes();
@@ -225,12 +286,15 @@ class CachedStripeTest {
 
     @Override
     public @Nullable BorrowedBuffer read(long position, int lengthBytes, boolean wait) {
-      return file.read(position, lengthBytes, wait);
+      if (wait && hangingRead) {
+        released.join();
+      }
+      return evicted && !wait ? null : file.read(position, lengthBytes, wait);
     }
 
     @Override
     public void prefetch(long position, long lengthBytes) {
-      lengths.add(lengthBytes);
+      advisedBytes.add(lengthBytes);
       file.prefetch(position, lengthBytes);
     }
 
@@ -269,7 +333,7 @@ class CachedStripeTest {
     var id = "disk-" + index;
     var attempt = shards.name(index).attemptId().toString();
     return new CellRange(
-        new ShardLocation(index, attempt, id, fixture.incarnation(id), true), from, to);
+        new ShardLocation(index, attempt, id, fixture.incarnation(id), true), from, to, loadBlocks);
   }
 
   /// A slow `open` is a miss by design, and the first ones are slow.

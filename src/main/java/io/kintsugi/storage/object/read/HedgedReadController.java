@@ -2,12 +2,12 @@ package io.kintsugi.storage.object.read;
 
 import io.kintsugi.common.job.CounterBatcher;
 import io.kintsugi.common.placement.OriginRank;
+import io.kintsugi.contract.origin.OriginContract.CachedStripe;
+import io.kintsugi.contract.origin.OriginContract.ReadCachedStripe;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.storage.object.support.OriginStateCache;
 import io.vertx.core.AsyncResult;
-import io.vertx.core.buffer.Buffer;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -57,12 +57,19 @@ public final class HedgedReadController {
     increment("shard_reads_total", 1);
   }
 
-  /// Counts a request for cached stripes, which returns no cells for a miss.
-  void recordCachedRead(AsyncResult<List<Buffer>> cells) {
-    if (cells.failed()) {
+  /// Counts a request for cached stripes. One that waited for its disks also shows their latency,
+  /// of which the streams would otherwise know nothing when they have to hedge.
+  void recordCachedRead(
+      ReadCachedStripe request, AsyncResult<CachedStripe> response, long startNanos) {
+    if (response.failed()) {
       increment("cached_reads_total{result=\"error\"}", 1);
-    } else if (cells.result().isEmpty()) {
+    } else if (response.result().cells().isEmpty()) {
       increment("cached_reads_total{result=\"miss\"}", 1);
+    } else if (response.result().loaded()) {
+      increment("cached_reads_total{result=\"loaded\"}", 1);
+      for (var cell : request.cells()) {
+        recordLatency(cell.location().originId(), env.nanos() - startNanos, false);
+      }
     } else {
       increment("cached_reads_total{result=\"hit\"}", 1);
     }

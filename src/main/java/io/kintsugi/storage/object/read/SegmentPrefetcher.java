@@ -106,6 +106,11 @@ final class SegmentPrefetcher {
     windows.add(new Window(segment, first, end - last < WINDOW_STRIPES / 2 ? end : last));
   }
 
+  /// Returns false for a short read, which never prefetches.
+  boolean hasWindows() {
+    return !windows.isEmpty();
+  }
+
   boolean isStarted() {
     return started;
   }

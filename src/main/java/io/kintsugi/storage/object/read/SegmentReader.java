@@ -89,8 +89,8 @@ final class SegmentReader {
   }
 
   /// Gets the requested bytes of a stripe from this node's page cache, with one request at a time.
-  /// After a miss that prefetching does not resolve, only `fromStreams` is used, because streams
-  /// run on to the range's end.
+  /// After a miss that prefetching or loading does not resolve, only `fromStreams` is used, because
+  /// streams run on to the range's end.
   ///
   /// @param sources the shards that hold those bytes or from which they are rebuilt
   Future<List<Buffer>> readCached(
@@ -175,7 +175,8 @@ final class SegmentReader {
         return Future.succeededFuture();
       }
       var span = decoder.spanOf(source.location().index(), indexes);
-      cells.add(new CellRange(source.location(), span.from(), span.to()));
+      int loadBlocks = prefetcher.hasWindows() ? 0 : lastStripe(source, stripe) - stripe + 1;
+      cells.add(new CellRange(source.location(), span.from(), span.to(), loadBlocks));
     }
     var request =
         new ReadCachedStripe(
@@ -187,12 +188,13 @@ final class SegmentReader {
             stripeCount,
             cold,
             cells);
+    long startNanos = factory.env().nanos();
     return factory
         .env()
         .bus()
         .request(OriginContract.READ_CACHED_STRIPE, request)
+        .andThen(response -> factory.hedging().recordCachedRead(request, response, startNanos))
         .map(SegmentReader::buffersOf)
-        .andThen(factory.hedging()::recordCachedRead)
         .compose(read -> {
           if (stripe == range.firstStripe()) {
             read.forEach(_ -> factory.hedging().recordRead());

@@ -42,13 +42,14 @@ import org.jspecify.annotations.Nullable;
 /// Reads and verifies a stripe from the page cache in one task, across all origins of this node.
 /// Thread-safe.
 ///
-/// The first block that is not cached or not intact makes the request a miss. The caller then reads
-/// from each origin's own threads, which wait for disks in parallel and report their faults.
+/// If a block is not cached and the request allows it, the task asks all its disks at once for the
+/// rest of the range, and waits briefly. Any other block that is not cached or not intact makes the
+/// request a miss. The caller then reads from each origin's own threads, which are hedged and
+/// report their faults.
 ///
-/// A task waits for a disk only to open a file, or for prefetched pages that have been evicted. If
-/// that takes too long, the request becomes a miss and the task is left behind. An origin that
-/// holds [#MAX_THREADS_PER_ORIGIN] such tasks is skipped, so a hung disk cannot take the threads of
-/// the others.
+/// If a task waits too long for a disk, the request becomes a miss and the task is left behind. An
+/// origin that holds [#MAX_THREADS_PER_ORIGIN] such tasks is skipped, so a hung disk cannot take
+/// the threads of the others.
 public final class CachedStripeReader {
   private static final int MAX_THREADS_PER_ORIGIN = 16;
   private static final int MAX_THREADS = 4 * MAX_THREADS_PER_ORIGIN;
@@ -57,6 +58,9 @@ public final class CachedStripeReader {
   /// Less than one seek of a hard disk.
   private static final Duration OPEN_TIMEOUT = Duration.ofMillis(5);
 
+  /// Enough for an SSD or an idle hard disk. It is also how long a hedged read can be delayed.
+  private static final Duration LOAD_TIMEOUT = Duration.ofMillis(50);
+
   /// For the whole of a request whose files were opened before. Less than the call's timeout.
   private static final Duration REQUEST_TIMEOUT = Duration.ofMillis(200);
 
@@ -64,7 +68,7 @@ public final class CachedStripeReader {
   /// than a quarter of their block.
   private static final int MIN_POOLED_BYTES = 16 * 1024;
 
-  private static final CachedStripe MISS = new CachedStripe(List.of());
+  private static final CachedStripe MISS = new CachedStripe(List.of(), false);
 
   private record Source(ShardOrigin origin, OriginIoStats stats, Semaphore threads) {}
 
@@ -96,11 +100,11 @@ public final class CachedStripeReader {
   /// Completes on `context`, to which `env` belongs.
   public Future<CachedStripe> read(
       RuntimeEnvironment env, Context context, ReadCachedStripe request) {
-    var task = new ReadTask(env, request);
+    var task = new ReadTask(env, context, request);
     try {
       pool.execute(() -> {
         try {
-          var cells = task.readCells();
+          var cells = task.readOrLoad();
           context.runOnContext(_ -> task.complete(cells));
         } catch (RuntimeException e) {
           context.runOnContext(_ -> task.result.tryFail(e));
@@ -121,13 +125,19 @@ public final class CachedStripeReader {
     private static final long NOT_OPENING = Long.MIN_VALUE;
 
     private final RuntimeEnvironment env;
+    private final Context context;
     private final ReadCachedStripe request;
     private final Promise<CachedStripe> result = Promise.promise();
     private RuntimeEnvironment.Timer timer = () -> false;
+    private RuntimeEnvironment.@Nullable Timer loadTimer;
     private volatile long openingSinceNanos = NOT_OPENING;
 
-    ReadTask(RuntimeEnvironment env, ReadCachedStripe request) {
+    /// Whether the page cache lacked a range that may be loaded. Confined to the task's thread.
+    private boolean needsLoad;
+
+    ReadTask(RuntimeEnvironment env, Context context, ReadCachedStripe request) {
       this.env = env;
+      this.context = context;
       this.request = request;
     }
 
@@ -147,22 +157,52 @@ public final class CachedStripeReader {
 
     void complete(List<Buffer> cells) {
       timer.cancel();
+      if (loadTimer != null) {
+        loadTimer.cancel();
+      }
       var inline = new ArrayList<InlineBytes>(cells.size());
       cells.forEach(cell -> inline.add(InlineBytes.of(cell)));
-      if (!result.tryComplete(new CachedStripe(inline))) {
+      if (!result.tryComplete(new CachedStripe(inline, loadTimer != null))) {
         cells.forEach(BufferLease::release);
       }
     }
 
     /// Returns all ranges or none. Blocks.
-    List<Buffer> readCells() {
+    List<Buffer> readOrLoad() {
+      var cells = readCells(request.cold());
+      if (!needsLoad) {
+        return cells;
+      }
+      context.runOnContext(
+          _ -> loadTimer = env.after(LOAD_TIMEOUT, () -> result.tryComplete(MISS)));
+      return forEachShard(this::startLoading) ? readCells(true) : List.of();
+    }
+
+    /// Asks a disk for all that the caller will need of a shard, so that it costs one seek.
+    private boolean startLoading(
+        Source source, StorageDriver.CachedFile file, ShardHeader header, int column) {
+      var range = request.cells().get(column);
+      if (range.location().packed() == null && range.loadBlocks() > 0) {
+        var layout = header.layout();
+        int last = request.stripe() + range.loadBlocks() - 1;
+        int cellBytes = layout.cellBytes(last);
+        int payloadBytes =
+            range.loadBlocks() == 1 ? ShardBlock.pieceEnd(range.to(), cellBytes) : cellBytes;
+        long offset = layout.blockOffset(request.stripe());
+        long end = layout.blockOffset(last) + StripeLayout.BLOCK_HEADER_BYTES + payloadBytes;
+        file.prefetch(offset, end - offset);
+      }
+      return true;
+    }
+
+    private List<Buffer> readCells(boolean wait) {
       int columns = request.cells().size();
       var cells = new Buffer[request.stripeCount() * columns];
       boolean complete =
           forEachShard((source, file, header, column) -> {
             for (int row = 0; row < request.stripeCount(); row++) {
               var range = request.cells().get(column);
-              var cell = readPieces(source, file, header, request.stripe() + row, range);
+              var cell = readPieces(source, file, header, request.stripe() + row, range, wait);
               if (cell == null) {
                 return false;
               }
@@ -186,6 +226,7 @@ public final class CachedStripeReader {
         var header = ShardHeader.of(writeId, location.index(), layout, request.footerBytes());
         var source = sources.get(location.originId());
         if (source == null
+            || result.future().isComplete()
             || !source.origin().allowsCachedReads(location.incarnation())
             || !source.threads().tryAcquire()) {
           return false;
@@ -233,7 +274,8 @@ public final class CachedStripeReader {
         StorageDriver.CachedFile file,
         ShardHeader header,
         int stripe,
-        CellRange range) {
+        CellRange range,
+        boolean wait) {
       var packed = range.location().packed();
       long offset = header.layout().blockOffset(stripe);
       long blockOffset =
@@ -243,18 +285,21 @@ public final class CachedStripeReader {
       int lengthBytes = ShardBlock.pieceEnd(range.to(), cellBytes) - start;
       int headBytes = start == 0 ? StripeLayout.BLOCK_HEADER_BYTES : 0;
       long position = blockOffset + StripeLayout.BLOCK_HEADER_BYTES + start - headBytes;
-      var read = file.read(position, headBytes + lengthBytes, request.cold());
+      var read = file.read(position, headBytes + lengthBytes, wait);
       if (read == null) {
+        needsLoad = range.loadBlocks() > 0;
         return null;
       }
       try (var lease = new BufferLease(read.release())) {
-        var head = start == 0 ? read.bytes() : readHead(file, blockOffset, request.cold());
+        var head = start == 0 ? read.bytes() : readHead(file, blockOffset, wait);
+        if (head == null) {
+          needsLoad = range.loadBlocks() > 0;
+          return null;
+        }
         var pieces = read.bytes().slice(headBytes, lengthBytes);
         var key = source.origin().keys().findGeneration(header.writeId().generation());
         boolean intact =
-            head != null
-                && key != null
-                && ShardBlock.isAuthentic(head, pieces, start, header, stripe, key);
+            key != null && ShardBlock.isAuthentic(head, pieces, start, header, stripe, key);
         if (!intact) {
           return null;
         }
