@@ -140,6 +140,8 @@ class ArchitectureTest {
           "CorsHandlers.FORMAT",
           "Crc64Nvme.TABLES",
           "DestinationPolicy.NAT64_LINK_LOCAL",
+          "Digests.HMAC_SHA256",
+          "Digests.SHA256",
           "DocumentFormat.ACL",
           "DocumentFormat.POLICY",
           "FastCdcChunker.GEAR",
