@@ -108,7 +108,6 @@ class ArchitectureTest {
           "FileSystemIdentity.LAST_SYMLINKS",
           "HugePages.POOL",
           "IdleBuffers.POOLS",
-          "KernelSelector.CODED_BYTES",
           "KernelSelector.NEEDED",
           "KernelSelector.SELECTED",
           "KernelSelector.STARTED",
@@ -334,6 +333,7 @@ class ArchitectureTest {
           .resideInAnyPackage(
               "java..",
               "javax.crypto..",
+              "com.sun.management",
               "jdk.incubator.vector..",
               "jdk.internal.vm.vector..",
               "org.jspecify..",

@@ -331,7 +331,7 @@ public final class KintsugiNode {
       started.start();
     }
     if (!factory.offline()) {
-      // This occupies a core for seconds, which the first requests and the checks of a start need.
+      // This takes CPU time that the first requests and the checks of a start need.
       KernelSelector.warmUpWithin(KERNEL_SELECTION_DELAY);
       IdleMemoryReleaser.start(vertx);
       var files = vertx.fileSystem();

@@ -4,7 +4,7 @@ package io.kintsugi.core.erasure;
 ///
 /// Each method reads `[from, to)` of the sources and writes the same range of its targets. The
 /// range length must be a multiple of [#stepBytes], and targets must not alias sources.
-/// [NonInlinedKernel] looks these methods up by name.
+/// `bin/compiler.options` refers to these methods by name.
 interface CodingKernel {
   String name();
 

@@ -7,10 +7,7 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.LongAdder;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -19,8 +16,7 @@ import org.slf4j.LoggerFactory;
 /// The scalar kernel is used at startup, because vector code is hundreds of times slower until the
 /// JIT has compiled it. A vector kernel takes over once it is warmed up, matches the scalar output
 /// and is measurably faster. On a busy machine the JIT may not get to it in time, so the choice is
-/// repeated while the scalar kernel wins. It is postponed while there is no CPU time to spare,
-/// unless the scalar kernel has itself used up more than the test would.
+/// repeated while the scalar kernel wins.
 public final class KernelSelector {
   private static final Logger LOG = LoggerFactory.getLogger(KernelSelector.class);
   private static final Duration FIRST_RETRY_DELAY = Duration.ofSeconds(30);
@@ -28,12 +24,8 @@ public final class KernelSelector {
   /// The delays grow, so that a processor without vector instructions wastes little time.
   private static final int RETRY_DELAY_FACTOR = 3;
 
-  private static final Duration MAX_RETRY_DELAY = Duration.ofDays(1);
+  private static final Duration MAX_RETRY_DELAY = Duration.ofHours(1);
 
-  /// The scalar kernel takes about as much CPU time for this as the self-test does.
-  private static final long MAX_POSTPONED_BYTES = 1L << 30;
-
-  private static final LongAdder CODED_BYTES = new LongAdder();
   private static final AtomicBoolean STARTED = new AtomicBoolean();
   private static final CountDownLatch NEEDED = new CountDownLatch(1);
   private static final CountDownLatch SELECTED = new CountDownLatch(1);
@@ -41,7 +33,7 @@ public final class KernelSelector {
 
   private KernelSelector() {}
 
-  /// `vector-512`, `vector-256-6+2`, `vector-256`, `vector-128` or `scalar`.
+  /// `vector-512`, `vector-256-6+2`, `vector-128` or `scalar`.
   public static String activeName() {
     return active.name();
   }
@@ -65,9 +57,7 @@ public final class KernelSelector {
     }
   }
 
-  /// Returns the kernel for a task that reads this many bytes.
-  static CodingKernel current(long inputBytes) {
-    CODED_BYTES.add(inputBytes);
+  static CodingKernel current() {
     NEEDED.countDown();
     return active;
   }
@@ -96,8 +86,7 @@ public final class KernelSelector {
       boolean _ = NEEDED.await(delay.toNanos(), TimeUnit.NANOSECONDS);
       selectWithRetries(
           candidates(),
-          () -> CODED_BYTES.sum() < MAX_POSTPONED_BYTES && KernelSelfTest.isStarved(),
-          KernelSelfTest::selectFastest,
+          KernelSelfTest::select,
           Thread::sleep,
           kernel -> {
             active = kernel;
@@ -115,29 +104,26 @@ public final class KernelSelector {
     void sleep(Duration delay) throws InterruptedException;
   }
 
-  /// Reports each choice, and returns once it is a vector kernel or there is none to choose. A
-  /// postponed choice says nothing about the processor, so it does not lengthen the delay.
+  interface Chooser {
+    CodingKernel choose(List<CodingKernel> candidates) throws InterruptedException;
+  }
+
+  /// Reports each choice, and returns once it is a vector kernel or there is none to choose.
   static void selectWithRetries(
       List<CodingKernel> candidates,
-      BooleanSupplier isStarved,
-      Function<List<CodingKernel>, CodingKernel> choose,
+      Chooser chooser,
       Sleeper sleeper,
       Consumer<CodingKernel> listener)
       throws InterruptedException {
     var delay = FIRST_RETRY_DELAY;
     while (true) {
-      boolean postponed = isStarved.getAsBoolean();
-      var kernel = postponed ? candidates.getLast() : choose.apply(candidates);
+      var kernel = chooser.choose(candidates);
       listener.accept(kernel);
       if (candidates.size() == 1 || !kernel.equals(candidates.getLast())) {
         return;
       }
-      if (postponed) {
-        sleeper.sleep(FIRST_RETRY_DELAY);
-      } else {
-        sleeper.sleep(delay);
-        delay = Collections.min(List.of(delay.multipliedBy(RETRY_DELAY_FACTOR), MAX_RETRY_DELAY));
-      }
+      sleeper.sleep(delay);
+      delay = Collections.min(List.of(delay.multipliedBy(RETRY_DELAY_FACTOR), MAX_RETRY_DELAY));
     }
   }
 }

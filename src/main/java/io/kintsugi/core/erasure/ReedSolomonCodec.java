@@ -64,8 +64,7 @@ public final class ReedSolomonCodec {
       Objects.checkFromIndexSize(offset, cellBytes, shard.length);
     }
     byte[][] targets = Arrays.copyOfRange(shards, k, k + m);
-    encoder.apply(
-        KernelSelector.current((long) k * cellBytes), shards, targets, offset, offset + cellBytes);
+    encoder.apply(KernelSelector.current(), shards, targets, offset, offset + cellBytes);
   }
 
   /// Reconstructs the `missing` data or parity cells from exactly k `sources`. Arrays of other
@@ -79,12 +78,7 @@ public final class ReedSolomonCodec {
     byte[][] inputs = pick(shards, sources, offset, cellBytes);
     byte[][] outputs = pick(shards, missing, offset, cellBytes);
     decoderFor(pattern, sources, missing)
-        .apply(
-            KernelSelector.current((long) k * cellBytes),
-            inputs,
-            outputs,
-            offset,
-            offset + cellBytes);
+        .apply(KernelSelector.current(), inputs, outputs, offset, offset + cellBytes);
   }
 
   /// Like the other `rebuild`, for cells that may be off the heap. A cell is the first `cellBytes`
@@ -95,7 +89,7 @@ public final class ReedSolomonCodec {
   public void rebuild(
       int[] sources, ByteBuffer[] inputs, int[] missing, ByteBuffer[] outputs, int cellBytes) {
     var decoder = decoderFor(erasurePattern(sources, missing), sources, missing);
-    var kernel = KernelSelector.current((long) k * cellBytes);
+    var kernel = KernelSelector.current();
     int tileBytes = Math.min(cellBytes, TILE_BYTES);
     var inputTiles = new byte[k][tileBytes];
     var outputTiles = new byte[missing.length][tileBytes];

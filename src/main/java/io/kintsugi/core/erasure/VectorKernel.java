@@ -14,7 +14,8 @@ import jdk.incubator.vector.VectorSpecies;
 /// from the neighboring byte are ignored by the selection or by the table.
 ///
 /// Every loop processes two vectors per source. The JIT gives up on longer loops, which then run
-/// ten times slower. Benchmark any change.
+/// ten times slower. Benchmark any change. `bin/compiler.options` names every method that handles
+/// vectors.
 final class VectorKernel implements CodingKernel {
   private static final VectorSpecies<Byte> SPECIES = species();
   private static final int LANES = SPECIES.length();
@@ -43,8 +44,8 @@ final class VectorKernel implements CodingKernel {
         sum0 = add(sum0, load(source, p));
         sum1 = add(sum1, load(source, p + LANES));
       }
-      sum0.intoArray(target, p);
-      sum1.intoArray(target, p + LANES);
+      store(sum0, target, p);
+      store(sum1, target, p + LANES);
     }
   }
 
@@ -65,8 +66,8 @@ final class VectorKernel implements CodingKernel {
         sum0 = add(add(sum0, data0.selectFrom(low)), highBits(data0).selectFrom(high));
         sum1 = add(add(sum1, data1.selectFrom(low)), highBits(data1).selectFrom(high));
       }
-      sum0.intoArray(target, p);
-      sum1.intoArray(target, p + LANES);
+      store(sum0, target, p);
+      store(sum1, target, p + LANES);
     }
   }
 
@@ -96,10 +97,10 @@ final class VectorKernel implements CodingKernel {
         sum0 = add(add(sum0, data0.selectFrom(low)), highBits(data0).selectFrom(high));
         sum1 = add(add(sum1, data1.selectFrom(low)), highBits(data1).selectFrom(high));
       }
-      plain0.intoArray(plain, p);
-      plain1.intoArray(plain, p + LANES);
-      sum0.intoArray(weighted, p);
-      sum1.intoArray(weighted, p + LANES);
+      store(plain0, plain, p);
+      store(plain1, plain, p + LANES);
+      store(sum0, weighted, p);
+      store(sum1, weighted, p + LANES);
     }
   }
 
@@ -107,8 +108,15 @@ final class VectorKernel implements CodingKernel {
     return ByteVector.fromArray(SPECIES, array, p);
   }
 
-  private static ByteVector add(ByteVector a, ByteVector b) {
-    return a.lanewise(VectorOperators.XOR, b);
+  /// The JIT must know the exact class of each vector that a method is called on. For a running sum
+  /// it would need a profile, which it may not have yet, so no method is called on a sum.
+  private static ByteVector add(ByteVector sum, ByteVector term) {
+    return term.lanewise(VectorOperators.XOR, sum);
+  }
+
+  /// See [#add] for why the sum is not stored directly.
+  private static void store(ByteVector sum, byte[] array, int p) {
+    add(sum, ByteVector.zero(SPECIES)).intoArray(array, p);
   }
 
   private static ByteVector highBits(ByteVector data) {

@@ -18,15 +18,13 @@ final class VectorKernelFactory {
     int widestBits = ByteVector.SPECIES_PREFERRED.vectorBitSize();
     return Stream.of(ByteVector.SPECIES_512, ByteVector.SPECIES_256, ByteVector.SPECIES_128)
         .filter(species -> species.vectorBitSize() <= widestBits)
-        .flatMap(VectorKernelFactory::kernels)
+        .map(VectorKernelFactory::kernelFor)
         .toList();
   }
 
-  private static Stream<CodingKernel> kernels(VectorSpecies<Byte> species) {
+  private static CodingKernel kernelFor(VectorSpecies<Byte> species) {
     var kernel = defineKernel(species);
-    return species.equals(ByteVector.SPECIES_256)
-        ? Stream.of(new SixPlusTwoKernel(kernel), kernel)
-        : Stream.of(kernel);
+    return species.equals(ByteVector.SPECIES_256) ? new SixPlusTwoKernel(kernel) : kernel;
   }
 
   private static CodingKernel defineKernel(VectorSpecies<Byte> species) {
@@ -40,7 +38,7 @@ final class VectorKernelFactory {
               .lookupClass()
               .getDeclaredConstructor()
               .newInstance();
-      return new NonInlinedKernel((CodingKernel) kernel);
+      return (CodingKernel) kernel;
     } catch (IOException | ReflectiveOperationException e) {
       throw new LinkageError(
           "Cannot define the " + species.vectorBitSize() + "-bit vector kernel", e);

@@ -3,7 +3,9 @@ package io.kintsugi.core.erasure;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.sun.management.ThreadMXBean;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -22,7 +24,6 @@ class KernelSelectorTest {
   private static Process withoutVectors;
   private static Process withNarrowVectors;
 
-  /// Selection takes seconds, so all JVMs run it concurrently.
   @BeforeAll
   static void startChildJvms() throws IOException {
     withNarrowVectors =
@@ -54,8 +55,8 @@ class KernelSelectorTest {
   }
 
   @Test
-  void neverSelectsIncorrectKernel() {
-    assertThat(KernelSelfTest.selectFastest(List.of(new WrongKernel(), ScalarKernel.INSTANCE)))
+  void neverSelectsIncorrectKernel() throws InterruptedException {
+    assertThat(KernelSelfTest.select(List.of(new WrongKernel(), ScalarKernel.INSTANCE)))
         .isSameAs(ScalarKernel.INSTANCE);
   }
 
@@ -67,9 +68,20 @@ class KernelSelectorTest {
   @Test
   void usesNarrowerKernelWithoutAvx512() throws Exception {
     assertThat(readOutput(withNarrowVectors))
-        .startsWith("scalar, ")
+        .startsWith("scalar, vector-")
         .doesNotContain("512")
         .endsWith(", parity correct");
+  }
+
+  /// The allocated bytes count the vector operations that ran before the JIT had optimized them.
+  @Test
+  void selectsWidestKernelWithLittleUnoptimizedWork() throws Exception {
+    var process = startJvm(CostReporter.class, "--add-modules=jdk.incubator.vector");
+
+    var output = readOutput(process).lines().toList();
+
+    assertThat(output.getFirst()).isEqualTo(KernelSelector.candidates().getFirst().name());
+    assertThat(Long.parseLong(output.getLast())).as("allocated MiB").isLessThan(100);
   }
 
   /// These are the options of a node that has a class cache.
@@ -92,6 +104,7 @@ class KernelSelectorTest {
   private static Process startJvm(Class<?> main, String... flags) throws IOException {
     var command = new ArrayList<String>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+    command.add("@bin/compiler.options");
     command.addAll(Arrays.asList(flags));
     command.addAll(List.of("-cp", System.getProperty("java.class.path"), main.getName()));
     return new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
@@ -109,6 +122,18 @@ class KernelSelectorTest {
 
     public static void main(String[] arguments) {
       System.out.println(KernelSelector.candidates().getFirst().name());
+    }
+  }
+
+  /// Prints the selected kernel, and the MiB that were allocated until then.
+  static final class CostReporter {
+    private CostReporter() {}
+
+    public static void main(String[] arguments) {
+      KernelSelector.awaitSelection(TIMEOUT);
+      var threads = ManagementFactory.getPlatformMXBean(ThreadMXBean.class);
+      System.out.println(KernelSelector.activeName());
+      System.out.println(threads.getTotalThreadAllocatedBytes() >> 20);
     }
   }
 
@@ -188,27 +213,8 @@ class KernelSelectorTest {
     var choices = List.of(ScalarKernel.INSTANCE, ScalarKernel.INSTANCE, vector).iterator();
     var chosen = new ArrayList<CodingKernel>();
 
-    KernelSelector.selectWithRetries(
-        candidates, () -> false, _ -> choices.next(), _ -> {}, chosen::add);
+    KernelSelector.selectWithRetries(candidates, _ -> choices.next(), _ -> {}, chosen::add);
 
     assertThat(chosen).containsExactly(ScalarKernel.INSTANCE, ScalarKernel.INSTANCE, vector);
-  }
-
-  @Test
-  void postponedChoiceDoesNotLengthenTheDelay() throws InterruptedException {
-    var candidates = KernelSelector.candidates();
-    var starved = List.of(true, true, true, false, false, true, false).iterator();
-    var choices =
-        List.of(ScalarKernel.INSTANCE, ScalarKernel.INSTANCE, candidates.getFirst()).iterator();
-    var delaySeconds = new ArrayList<Long>();
-
-    KernelSelector.selectWithRetries(
-        candidates,
-        starved::next,
-        _ -> choices.next(),
-        delay -> delaySeconds.add(delay.toSeconds()),
-        _ -> {});
-
-    assertThat(delaySeconds).containsExactly(30L, 30L, 30L, 30L, 90L, 30L);
   }
 }

@@ -39,6 +39,7 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
   private static final String LAUNCHER = Path.of("bin/kintsugi").toAbsolutePath().toString();
   private static final List<String> FAST_START_OPTIONS =
       List.of(
+          "@" + Path.of("bin/compiler.options").toAbsolutePath(),
           "@" + Path.of("src/test/resources/node.options").toAbsolutePath(),
           "-XX:CompilerDirectivesFile="
               + Path.of("src/test/resources/jit-directives.json").toAbsolutePath());
