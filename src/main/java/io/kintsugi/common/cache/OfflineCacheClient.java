@@ -35,17 +35,23 @@ public final class OfflineCacheClient {
     this.env = env;
   }
 
+  /// Returns whether the cache is known to take no content from such an origin at present.
+  public boolean declines(boolean remote) {
+    return disabled || (remoteOnly && !remote) || env.monotonicNow().isBefore(retryAt);
+  }
+
   /// Starts caching a read, or returns empty if the cache declines or is unavailable.
   ///
   /// @param id 32 hex digits that identify immutable content
   /// @param remote whether any of the content is on a remote origin
   public Future<Optional<CacheWriteTee>> openTee(
       String id, long sizeBytes, BooleanSupplier remote) {
-    if (disabled || env.monotonicNow().isBefore(retryAt)) {
+    // A cache that declines remote content declines all.
+    if (declines(/* remote= */ true)) {
       return NO_TEE;
     }
     boolean isRemote = remote.getAsBoolean();
-    if (remoteOnly && !isRemote) {
+    if (declines(isRemote)) {
       return NO_TEE;
     }
     return env.bus()

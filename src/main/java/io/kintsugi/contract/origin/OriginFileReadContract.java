@@ -2,6 +2,7 @@ package io.kintsugi.contract.origin;
 
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
+import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import io.kintsugi.core.stream.StreamTicket;
@@ -19,6 +20,9 @@ import org.jspecify.annotations.Nullable;
 public final class OriginFileReadContract {
   /// A detail of FILE_UNREADABLE that tells an I/O error from a lack of permission.
   public static final String IO_ERROR = "io_error";
+
+  /// The size up to which a lookup may return a file's content.
+  public static final int MAX_INLINE_BYTES = 64 << 10;
 
   /// Ends a skipped path that is a file or directory, but whose name cannot be a key.
   public static final String UNUSABLE_NAME = "(unusable name)";
@@ -139,7 +143,12 @@ public final class OriginFileReadContract {
   /// Requests the fingerprint of a file.
   ///
   /// @param requiredDirectory an ancestor that must exist; empty for the root
-  public record FindFile(String path, String requiredDirectory) {
+  /// @param withContent whether a small file should be read too, which only a local origin does
+  public record FindFile(String path, String requiredDirectory, boolean withContent) {
+    public FindFile(String path, String requiredDirectory) {
+      this(path, requiredDirectory, false);
+    }
+
     public FindFile(String path) {
       this(path, "");
     }
@@ -148,9 +157,11 @@ public final class OriginFileReadContract {
   /// Describes a file.
   ///
   /// @param linkTarget the path of the file if the requested one is a symbolic link, otherwise null
-  public record FoundFile(Fingerprint fingerprint, @Nullable String linkTarget) {
+  /// @param content what the file held while it had the fingerprint, not verified; null if not read
+  public record FoundFile(
+      Fingerprint fingerprint, @Nullable String linkTarget, @Nullable InlineBytes content) {
     public FoundFile(Fingerprint fingerprint) {
-      this(fingerprint, null);
+      this(fingerprint, null, null);
     }
   }
 

@@ -3,6 +3,8 @@ package io.kintsugi.contract.tree;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.bucket.BucketEventType;
 import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.tree.CatalogTreeContract.FileName;
+import io.kintsugi.contract.tree.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
@@ -11,7 +13,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Catalog RPCs for the S3 metadata of keys in trees, which plain files cannot store.
 public final class CatalogTreeObjectContract {
-  /// Returns the metadata and the write intents of at most 20,000 keys, as of one moment.
+  /// Returns the metadata and the write intents of at most 20,000 keys, and the records of as many
+  /// files, as of one moment.
   public static final RpcMethod<FindTreeObjects, TreeObjects> FIND_TREE_OBJECTS =
       new RpcMethod<>(
           "catalog.call.find-tree-objects.v1", FindTreeObjects.class, TreeObjects.class);
@@ -42,19 +45,26 @@ public final class CatalogTreeObjectContract {
     }
   }
 
-  public record FindTreeObjects(String tree, List<String> keys) {
+  public record FindTreeObjects(String tree, List<String> keys, List<FileName> files) {
     public FindTreeObjects {
       keys = List.copyOf(keys);
+      files = List.copyOf(files);
+    }
+
+    public FindTreeObjects(String tree, List<String> keys) {
+      this(tree, keys, List.of());
     }
   }
 
   /// What the catalog has for some keys.
   ///
   /// @param objects the stored metadata, and that of the open intents
-  public record TreeObjects(List<TreeObject> objects, List<WriteIntent> intents) {
+  public record TreeObjects(
+      List<TreeObject> objects, List<WriteIntent> intents, List<FileRecord> records) {
     public TreeObjects {
       objects = List.copyOf(objects);
       intents = List.copyOf(intents);
+      records = List.copyOf(records);
     }
   }
 

@@ -381,6 +381,21 @@ public interface StorageDriver extends AutoCloseable {
     return null;
   }
 
+  /// A regular file or directory that no link leads to.
+  ///
+  /// @param content all its bytes, read while it matched the entry; null if they were not read
+  record PlainFile(Entry entry, @Nullable ByteBuffer content) {}
+
+  /// Does the work of a [#stat] of a file and of each of its parents in one pass, and reads a small
+  /// file. Fails with [DriverError.NotFound] if the file is missing or a parent is not a directory.
+  ///
+  /// @param maxContentBytes a larger or empty file is not read
+  /// @return null if the backend has no such shortcut, or if the path needs a closer look
+  default @Nullable PlainFile findPlainFile(String name, int maxContentBytes)
+      throws DriverException {
+    return null;
+  }
+
   /// Returns a file's size in bytes without opening it.
   long sizeOf(String name) throws DriverException;
 

@@ -37,7 +37,16 @@ final class FileOriginHost extends AbstractOriginHost<FileOrigin> {
     var id = origin.id();
     var lister = new FileLister(origin);
     bus.handle(OriginFileReadContract.LIST_FILES.at(id), lister::list);
-    bus.handle(OriginFileReadContract.FIND_FILE.at(id), lister::find);
+    bus.handle(
+        OriginFileReadContract.FIND_FILE.at(id),
+        request ->
+            lister
+                .find(request)
+                .onSuccess(found -> {
+                  if (found.content() != null) {
+                    ioStats().recordRead(found.content().sizeBytes());
+                  }
+                }));
     bus.handle(
         OriginFileReadContract.LIST_MISSING_MOUNTS.at(id),
         _ -> origin.mounts().findMissing().map(MountPoints::new));

@@ -96,7 +96,8 @@ public final class TreeVerticle extends FeatureVerticle<TreeVerticle.Settings> {
     var hasher =
         new BackgroundFileHasher(
             replicaVerifier, FileRateLimit.fixed(settings().hashBytesPerSecond()));
-    var locator = new FileLocator(env, origins, metadataLoader, hasher, registry);
+    var metadataCache = new TreeMetadataCache(env.clock(), settings().metadataBytes());
+    var locator = new FileLocator(env, origins, metadataLoader, hasher, registry, metadataCache);
     var offlineCache = new OfflineCacheClient(env);
     var stallTimeout = Duration.ofMillis(settings().stallTimeoutMillis());
     long budgetBytes = settings().streamBudgetBytes();
@@ -111,7 +112,7 @@ public final class TreeVerticle extends FeatureVerticle<TreeVerticle.Settings> {
     var reader =
         new TreeFileReader(
             env, origins, locator, checksumLoader, hasher, offlineCache, limiter, stallTimeout);
-    var metadataCache = new TreeMetadataCache(env.clock(), settings().metadataBytes());
+
     onReload(next -> {
       metadataCache.setLimitBytes(next.metadataBytes());
       return Future.succeededFuture();

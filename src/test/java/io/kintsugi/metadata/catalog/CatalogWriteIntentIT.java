@@ -323,10 +323,20 @@ class CatalogWriteIntentIT {
     assertThat(catalog.sql("SELECT count(DISTINCT xmin::text) FROM tree_object")).isEqualTo(2);
     assertThat(catalog.sql("SELECT count(*) FROM change WHERE kind ILIKE 'tree%'")).isEqualTo(40);
 
-    var lookups = writes.stream().map(w -> new FindTreeObjects("b-1", List.of(w.key()))).toList();
+    var lookups =
+        writes.stream()
+            .map(w ->
+                new FindTreeObjects(
+                    "b-1",
+                    List.of(w.key()),
+                    List.of(new FileName("usb", w.key()), new FileName("nas", "a/" + w.key()))))
+            .toList();
     var found = sendTogether(CatalogTreeObjectContract.FIND_TREE_OBJECTS, lookups);
     for (int n = 0; n < writes.size(); n++) {
       assertThat(found.get(n).result().intents()).isEmpty();
+      assertThat(found.get(n).result().records())
+          .map(record -> record.path())
+          .containsExactly("a/k" + n);
       assertThat(found.get(n).result().objects())
           .map(object -> object.info().etag())
           .containsExactly("etag-k" + n);

@@ -50,6 +50,7 @@ import io.kintsugi.contract.retention.BucketRestoreContract.RestoreScope;
 import io.kintsugi.contract.tree.CatalogTreeContract;
 import io.kintsugi.contract.tree.CatalogTreeContract.FileName;
 import io.kintsugi.contract.tree.CatalogTreeContract.FindFileRecords;
+import io.kintsugi.contract.tree.CatalogTreeObjectContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.bus.RpcMethod;
 import java.sql.SQLException;
@@ -301,6 +302,9 @@ class LostRowIT {
     catalog.call(CatalogTreeContract.FIND_FILE_RECORDS, unhashed);
     var lost = new FindFileRecords(List.of(new FileName("nas", "a.txt")));
     assertDamaged(CatalogTreeContract.FIND_FILE_RECORDS, lost);
+    assertDamaged(
+        CatalogTreeObjectContract.FIND_TREE_OBJECTS,
+        new CatalogTreeObjectContract.FindTreeObjects("t", List.of("a.txt"), lost.files()));
   }
 
   @Test

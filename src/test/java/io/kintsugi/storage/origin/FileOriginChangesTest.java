@@ -118,6 +118,11 @@ class FileOriginChangesTest {
     disk.set("second");
     assertThat(isListingComplete()).isFalse();
     FileSyncTest.assertFails(FailureCode.UNAVAILABLE, () -> find("usb/a"));
+    var begin = new BeginFile("usb/new/a", 1, null, "", PathAttributes.NONE);
+    FileSyncTest.assertFails(
+        FailureCode.UNAVAILABLE,
+        () -> fixture.request(OriginFileWriteContract.BEGIN_FILE.at(ID), begin));
+    assertThat(files.resolve("usb")).isEmptyDirectory();
     disk.set("first");
     assertThat(isListingComplete()).isTrue();
 

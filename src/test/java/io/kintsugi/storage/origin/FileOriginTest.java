@@ -49,6 +49,7 @@ import io.kintsugi.contract.tree.TreeMaintenanceContract.MaintenancePolicy;
 import io.kintsugi.contract.tree.TreeMaintenanceContract.MirrorMode;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.InlineBytes;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
@@ -121,6 +122,28 @@ class FileOriginTest {
     return fixture
         .request(OriginFileReadContract.FIND_FILE.at("nas"), new FindFile(path))
         .fingerprint();
+  }
+
+  @Test
+  void lookupReadsOnlySmallPlainFilesAndOnlyOnRequest() throws Exception {
+    write("a/b/small", new byte[] {1, 2, 3});
+    write("a/b/large", new byte[OriginFileReadContract.MAX_INLINE_BYTES + 1]);
+    Files.createSymbolicLink(files.resolve("a/b/link"), Path.of("small"));
+    Files.createSymbolicLink(files.resolve("a/c"), Path.of("b"));
+    create("nas", files);
+    var find = OriginFileReadContract.FIND_FILE.at("nas");
+
+    var small = fixture.request(find, new FindFile("a/b/small", "a", true));
+
+    assertThat(small.content()).isEqualTo(InlineBytes.of(new byte[] {1, 2, 3}));
+    assertThat(small.fingerprint()).isEqualTo(find("a/b/small"));
+    assertThat(fixture.request(find, new FindFile("a/b/small")).content()).isNull();
+    assertThat(fixture.request(find, new FindFile("a/b/large", "a", true)).content()).isNull();
+    assertThat(fixture.request(find, new FindFile("a/b/link", "a", true)).linkTarget())
+        .isEqualTo("a/b/small");
+    for (var path : List.of("a/c/small", "a/b/small/x", "a/b", "a/x/small")) {
+      assertFails(NOT_FOUND, () -> fixture.request(find, new FindFile(path, "a", true)));
+    }
   }
 
   private static void assertFails(FailureCode code, ThrowingCallable call, String... fragments) {

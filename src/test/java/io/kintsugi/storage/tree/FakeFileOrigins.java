@@ -12,6 +12,7 @@ import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.FileHash;
 import io.kintsugi.contract.origin.OriginFileReadContract.FilePage;
+import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileReadContract.FoundFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFiles;
@@ -28,10 +29,14 @@ import io.kintsugi.contract.tree.CatalogTreeContract.FileRecords;
 import io.kintsugi.contract.tree.CatalogTreeContract.GetBlockChecksums;
 import io.kintsugi.contract.tree.CatalogTreeContract.LoadedTrees;
 import io.kintsugi.contract.tree.CatalogTreeContract.SaveFileRecord;
+import io.kintsugi.contract.tree.CatalogTreeObjectContract;
+import io.kintsugi.contract.tree.CatalogTreeObjectContract.FindTreeObjects;
+import io.kintsugi.contract.tree.CatalogTreeObjectContract.TreeObjects;
 import io.kintsugi.contract.tree.TreeContract.Tree;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.testing.FakeLeases;
 import io.vertx.core.Future;
@@ -53,6 +58,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -79,6 +85,7 @@ public final class FakeFileOrigins {
     volatile HealthStatus health = HealthStatus.HEALTHY;
     volatile int failures;
     volatile boolean stalled;
+    volatile boolean readsWithLookup;
 
     /// Lookups block until this future completes.
     volatile Future<Void> statGate = Future.succeededFuture();
@@ -171,6 +178,11 @@ public final class FakeFileOrigins {
 
   volatile Supplier<List<String>> treesWithIntents = List::of;
 
+  final AtomicInteger keyLookups = new AtomicInteger();
+  volatile Function<FindTreeObjects, Future<TreeObjects>> keyLookup =
+      request ->
+          Future.succeededFuture(
+              new TreeObjects(List.of(), List.of(), findRecords(request.files())));
   private final AtomicLong versions = new AtomicLong();
   private final RuntimeEnvironment env;
 
@@ -212,15 +224,13 @@ public final class FakeFileOrigins {
         });
     bus.handle(
         CatalogTreeContract.FIND_FILE_RECORDS,
-        request ->
-            failOr(
-                catalogReadFailure,
-                () ->
-                    new FileRecords(
-                        request.files().stream()
-                            .map(records::get)
-                            .filter(Objects::nonNull)
-                            .toList())));
+        request -> failOr(catalogReadFailure, () -> new FileRecords(findRecords(request.files()))));
+    bus.handle(
+        CatalogTreeObjectContract.FIND_TREE_OBJECTS,
+        request -> {
+          keyLookups.incrementAndGet();
+          return failOr(catalogReadFailure, () -> request).compose(keyLookup);
+        });
     bus.handle(
         CatalogTreeContract.GET_BLOCK_CHECKSUMS,
         request -> {
@@ -234,6 +244,10 @@ public final class FakeFileOrigins {
     bus.handle(
         CatalogTreeContract.SAVE_FILE_RECORD,
         request -> failOr(catalogWriteFailure, () -> save(request)));
+  }
+
+  List<FileRecord> findRecords(List<FileName> names) {
+    return names.stream().map(records::get).filter(Objects::nonNull).toList();
   }
 
   private static <T> Future<T> failOr(
@@ -327,11 +341,8 @@ public final class FakeFileOrigins {
           var statFailure = origin.statFailure;
           return statFailure != null
               ? Future.failedFuture(statFailure)
-              : origin.statGate.compose(_ ->
-                  respond(
-                      origin,
-                      request.requiredDirectory(),
-                      () -> new FoundFile(file(origin, request.path()).fingerprint())));
+              : origin.statGate.compose(
+                  _ -> respond(origin, request.requiredDirectory(), () -> find(origin, request)));
         });
     bus.handle(
         OriginFileReadContract.HASH_FILE.at(id),
@@ -387,6 +398,12 @@ public final class FakeFileOrigins {
       throw KintsugiException.of(FailureCode.NOT_FOUND, "no " + path, "what", "file");
     }
     return file;
+  }
+
+  private static FoundFile find(InMemoryOrigin origin, FindFile request) {
+    var file = file(origin, request.path());
+    boolean read = origin.readsWithLookup && request.withContent();
+    return new FoundFile(file.fingerprint(), null, read ? InlineBytes.of(file.bytes()) : null);
   }
 
   private FilePage list(InMemoryOrigin origin, ListFiles request) {

@@ -93,8 +93,7 @@ final class FakeTreeWrites {
         request -> Future.succeededFuture(open(request)));
     files.treesWithIntents =
         () -> intents.values().stream().map(WriteIntent::tree).distinct().toList();
-    bus.handle(
-        CatalogTreeObjectContract.FIND_TREE_OBJECTS,
+    files.keyLookup =
         request -> {
           var outage = catalogFailure;
           return outage != null
@@ -102,8 +101,9 @@ final class FakeTreeWrites {
               : Future.succeededFuture(
                   new TreeObjects(
                       request.keys().stream().map(objects::get).filter(Objects::nonNull).toList(),
-                      request.keys().stream().map(intents::get).filter(Objects::nonNull).toList()));
-        });
+                      request.keys().stream().map(intents::get).filter(Objects::nonNull).toList(),
+                      files.findRecords(request.files())));
+        };
     bus.handle(
         CatalogWriteIntentContract.CLAIM_WRITE_INTENTS,
         request -> {

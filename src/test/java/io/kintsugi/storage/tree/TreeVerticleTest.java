@@ -32,6 +32,7 @@ import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.storage.tree.lookup.FileLocator;
 import io.kintsugi.storage.tree.lookup.FileMetadataLoader;
+import io.kintsugi.storage.tree.lookup.TreeMetadataCache;
 import io.kintsugi.storage.tree.maintenance.BackgroundFileHasher;
 import io.kintsugi.storage.tree.maintenance.CorruptReplicaRegistry;
 import io.kintsugi.storage.tree.maintenance.ReplicaVerifier;
@@ -241,6 +242,86 @@ class TreeVerticleTest {
   }
 
   @Test
+  void catalogIsAskedAgainOnlyAboutAFileThatMayBeNew() {
+    var origin = addOrigin("a");
+    origin.put("hashed", "1");
+    origin.put("plain", "2");
+    origin.edit("untagged", "3", null);
+    files.recordHash("a", "hashed");
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10));
+
+    assertThat(countCatalogLookups(() -> find("hashed"))).isEqualTo(1);
+    assertThat(countCatalogLookups(() -> find("plain"))).isEqualTo(2);
+    assertThat(countCatalogLookups(() -> find("plain"))).isEqualTo(1);
+    origin.edit("plain", "4", "replaced");
+    assertThat(countCatalogLookups(() -> find("plain"))).isEqualTo(2);
+    assertThat(countCatalogLookups(() -> list("", null, null, 10))).isEqualTo(1);
+    assertThat(countCatalogLookups(() -> find("untagged"))).isEqualTo(2);
+  }
+
+  @Test
+  void listingReadsLittleMoreThanItsPage() {
+    var origin = addOrigin("a");
+    IntStream.range(1000, 4000).forEach(i -> origin.put("k" + i, "1"));
+    // Like directories, these entries add no row.
+    IntStream.range(0, 100).forEach(i -> origin.put("a//" + i, "1"));
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10));
+
+    assertThat(list("", null, null, 1000).entries()).hasSize(1000);
+
+    assertThat(files.listings.stream().mapToInt(listing -> listing.max()).sum()).isLessThan(1250);
+  }
+
+  private int countCatalogLookups(Runnable action) {
+    int before = files.keyLookups.get();
+    action.run();
+    return files.keyLookups.get() - before;
+  }
+
+  @Test
+  void knownFileIsNotServedWhileTheCatalogIsUnavailable() {
+    addOrigin("a").put("k", "1");
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10));
+    find("k");
+
+    files.catalogReadFailure = KintsugiException.unavailable("no catalog");
+
+    assertFails(FailureCode.UNAVAILABLE, () -> get("k"), "no catalog");
+  }
+
+  @Test
+  void smallFileComesWithItsLookupUnlessItDiffersFromItsHash() {
+    var origin = addOrigin("a");
+    origin.readsWithLookup = true;
+    origin.put("k", "intact");
+    files.recordHash("a", "k");
+    caller.runOnContext(() -> {
+      var bus = caller.env().bus();
+      bus.handle(
+          CacheContract.CHECK_ADMISSION,
+          _ ->
+              Future.succeededFuture(
+                  new CacheContract.AdmissionResult(CacheContract.AdmissionDecision.NOT_REMOTE)));
+      return bus.registered();
+    });
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10));
+    // The first read learns that the offline cache takes no local files.
+    get("k");
+    files.reads.clear();
+    files.checksumRequests.clear();
+
+    assertThat(get("k")).asString().isEqualTo("intact");
+    assertThat(get("k", 2L, 4L).bytes()).asString().isEqualTo("tac");
+    assertThat(files.reads).isEmpty();
+    assertThat(files.checksumRequests).isEmpty();
+
+    origin.put("k", "rotten");
+    origin.failAfterBytes = 0;
+    origin.readFailure = KintsugiException.of(FailureCode.CORRUPT, "checksum mismatch");
+    assertThatThrownBy(() -> get("k")).hasMessageContaining("checksum mismatch");
+  }
+
+  @Test
   void listingGivesUpOnSourceThatNeverFillsThePage() {
     var origin = addOrigin("a");
     // These names sort after the position to which a listing skips for their common prefix.
@@ -258,7 +339,8 @@ class TreeVerticleTest {
             new FileMetadataLoader(env, corruptReplicas),
             new BackgroundFileHasher(
                 new ReplicaVerifier(env, corruptReplicas), FileRateLimit.fixed(0)),
-            new TreeRegistry(env, origins));
+            new TreeRegistry(env, origins),
+            new TreeMetadataCache(env.clock(), 0));
     var request = new ListEntries("b-1", "", "-", null, 1);
     assertFails(
         FailureCode.UNAVAILABLE,

@@ -70,35 +70,60 @@ public final class FileMetadataRepository {
       """
           + COLUMNS;
 
-  /// The lateral subquery forces an index lookup per file, even in a plan for an empty table.
+  /// Joins a file `u` with its record `f`. The lateral subquery forces an index lookup per file,
+  /// even in a plan for an empty table.
+  static final String JOIN_RECORD =
+      """
+      LEFT JOIN LATERAL (SELECT * FROM tree_file
+        WHERE origin_id = u.origin_id AND path = u.path OFFSET 0) f ON true
+      """;
+
+  /// Whether [#JOIN_RECORD] has found a record. It raises an error if the record was lost.
+  static final String HAS_RECORD =
+      """
+      CASE WHEN (f.origin_id, f.path) = (u.origin_id, u.path) THEN true
+        ELSE (SELECT report_lost_row('tree_file') FROM expected_file e
+          WHERE e.origin_id = u.origin_id AND e.path = u.path) END
+      """;
+
   private static final String FIND =
-      """
-      SELECT %s FROM unnest($1::text[], $2::text[]) AS u(origin_id, path)
-        LEFT JOIN LATERAL (SELECT * FROM tree_file
-                            WHERE origin_id = u.origin_id AND path = u.path OFFSET 0) f ON true
-       WHERE CASE WHEN (f.origin_id, f.path) = (u.origin_id, u.path) THEN true
-             ELSE (SELECT report_lost_row('tree_file') FROM expected_file e
-                    WHERE e.origin_id = u.origin_id AND e.path = u.path) END
-      """
-          .formatted(COLUMNS);
+      "SELECT %s FROM unnest($1::text[], $2::text[]) AS u(origin_id, path) %s WHERE %s"
+          .formatted(COLUMNS, JOIN_RECORD, HAS_RECORD);
 
   private final Database db;
   private final Database lookups;
-  private final BatchedLookup<FileName, FileRecord> recordLookup;
+  private final BatchedLookup<List<FileName>, Map<FileName, FileRecord>> recordLookup;
 
   FileMetadataRepository(CatalogDatabases databases) {
     db = databases.general();
     lookups = databases.lookups();
-    recordLookup = new BatchedLookup<>(databases, (pool, _, files) -> readRecords(pool, files));
+    recordLookup =
+        new BatchedLookup<>(
+            databases,
+            (pool, _, requests) ->
+                readRecords(pool, requests.stream().flatMap(List::stream).toList()));
   }
 
   public Future<FileRecords> find(FindFileRecords request) {
-    CatalogErrors.requireAtMost(MAX_FILES, request.files(), "files");
-    var storable =
-        request.files().stream()
-            .filter(file -> SqlIds.isStorable(file.originId()) && SqlIds.isStorable(file.path()))
-            .toList();
-    return recordLookup.find("", storable).map(FileRecords::new);
+    var files = storable(request.files());
+    return recordLookup
+        .find("", files, files.size())
+        .map(found -> new FileRecords(select(files, found)));
+  }
+
+  /// Returns the distinct names that can have a record.
+  static List<FileName> storable(List<FileName> files) {
+    CatalogErrors.requireAtMost(MAX_FILES, files, "files");
+    return files.stream()
+        .filter(file -> SqlIds.isStorable(file.originId()) && SqlIds.isStorable(file.path()))
+        .distinct()
+        .toList();
+  }
+
+  static List<FileRecord> select(List<FileName> files, Map<FileName, FileRecord> found) {
+    return found.isEmpty()
+        ? List.of()
+        : files.stream().map(found::get).filter(Objects::nonNull).toList();
   }
 
   private static Future<Map<FileName, FileRecord>> readRecords(Database db, List<FileName> files) {
@@ -116,14 +141,21 @@ public final class FileMetadataRepository {
   }
 
   static FileRecord toFileRecord(Row row) {
+    return toFileRecord(row, 0);
+  }
+
+  /// @param at the position of the first of the [#COLUMNS]
+  static FileRecord toFileRecord(Row row, int at) {
+    var mismatch = row.getString(at + 8);
     return new FileRecord(
-        row.getString(0),
-        row.getString(1),
-        new Fingerprint(row.getLong(2), Instant.parse(row.getString(3)), row.getString(4)),
-        row.getString(5),
-        row.getOffsetDateTime(6).toInstant(),
-        row.getString(7),
-        row.getString(8) == null ? null : LabeledEnum.parse(Mismatch.class, row.getString(8)));
+        row.getString(at),
+        row.getString(at + 1),
+        new Fingerprint(
+            row.getLong(at + 2), Instant.parse(row.getString(at + 3)), row.getString(at + 4)),
+        row.getString(at + 5),
+        row.getOffsetDateTime(at + 6).toInstant(),
+        row.getString(at + 7),
+        mismatch == null ? null : LabeledEnum.parse(Mismatch.class, mismatch));
   }
 
   /// Saves the checksum of a file that was read, as [SaveFileRecord#applyTo] describes.

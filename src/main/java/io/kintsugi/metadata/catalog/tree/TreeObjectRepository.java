@@ -3,9 +3,13 @@ package io.kintsugi.metadata.catalog.tree;
 import io.kintsugi.common.journal.StoredTreeMapper;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.tree.CatalogTreeContract.FileName;
+import io.kintsugi.contract.tree.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract.FindTreeObjects;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract.SaveTreeObject;
+import io.kintsugi.contract.tree.CatalogTreeObjectContract.TreeObject;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract.TreeObjects;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.TreeChanges.StoredTreeObject;
@@ -20,11 +24,11 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// Stores and journals the S3 metadata of keys in trees.
 public final class TreeObjectRepository {
@@ -32,20 +36,31 @@ public final class TreeObjectRepository {
 
   /// One statement, so that metadata that moves from its intent to the table is always found. The
   /// lateral subqueries force an index lookup per key, even in a plan for an empty table.
+  ///
+  /// The keys and the files of a row are unrelated, and the shorter list is padded with nulls.
   private static final String FIND =
       """
-      SELECT w.*, u.wanted, o.stored FROM unnest($2::text[]) AS u(wanted)
-        LEFT JOIN LATERAL (SELECT body::text AS stored FROM tree_object
-                            WHERE tree = $1 AND key = u.wanted OFFSET 0) o ON true
-        LEFT JOIN LATERAL (SELECT %s, CASE WHEN open THEN pending_replicas ->> 'object' END AS pending
-                             FROM tree_write_intent
-                            WHERE tree = $1 AND key = u.wanted OFFSET 0) w ON true
-       WHERE o.stored IS NOT NULL OR w.intent_id IS NOT NULL
+      SELECT w.*, u.wanted, o.stored, %s
+      FROM unnest($2::text[], $3::text[], $4::text[]) AS u(wanted, origin_id, path)
+      LEFT JOIN LATERAL (SELECT body::text AS stored FROM tree_object
+        WHERE tree = $1 AND key = u.wanted OFFSET 0) o ON true
+      LEFT JOIN LATERAL (SELECT %s, CASE WHEN open THEN pending_replicas ->> 'object' END AS pending
+        FROM tree_write_intent
+        WHERE tree = $1 AND key = u.wanted OFFSET 0) w ON true
+      %s
+      WHERE CASE WHEN %s THEN true ELSE o.stored IS NOT NULL OR w.intent_id IS NOT NULL END
       """
-          .formatted(WriteIntentRepository.COLUMNS);
+          .formatted(
+              FileMetadataRepository.COLUMNS,
+              WriteIntentRepository.COLUMNS,
+              FileMetadataRepository.JOIN_RECORD,
+              FileMetadataRepository.HAS_RECORD);
+
+  /// The rows of [#FIND] by key, and the records among them.
+  private record Found(Map<String, Row> keys, Map<FileName, FileRecord> records) {}
 
   private final Database db;
-  private final BatchedLookup<String, TreeObjects> keyLookup;
+  private final BatchedLookup<FindTreeObjects, Found> keyLookup;
 
   TreeObjectRepository(CatalogDatabases databases) {
     db = databases.general().withGenericPlans();
@@ -54,34 +69,63 @@ public final class TreeObjectRepository {
 
   public Future<TreeObjects> find(FindTreeObjects request) {
     CatalogErrors.requireAtMost(MAX_KEYS, request.keys(), "keys");
+    var keys = request.keys().stream().filter(SqlIds::isStorable).distinct().toList();
+    var files = FileMetadataRepository.storable(request.files());
     return keyLookup
-        .find(request.tree(), request.keys().stream().filter(SqlIds::isStorable).toList())
-        .map(found ->
-            new TreeObjects(
-                found.stream().flatMap(key -> key.objects().stream()).toList(),
-                found.stream().flatMap(key -> key.intents().stream()).toList()));
+        .find(request.tree(), new FindTreeObjects(request.tree(), keys, files), keys.size())
+        .map(found -> {
+          var objects = new ArrayList<TreeObject>();
+          var intents = new ArrayList<WriteIntent>();
+          for (var key : keys) {
+            var row = found.keys().get(key);
+            if (row != null) {
+              addObject(objects, row.getString("stored"));
+              addObject(objects, row.getString("pending"));
+              if (row.getUUID("intent_id") != null) {
+                intents.add(WriteIntentRepository.toIntent(row));
+              }
+            }
+          }
+          return new TreeObjects(
+              objects, intents, FileMetadataRepository.select(files, found.records()));
+        });
   }
 
-  private static Future<Map<String, TreeObjects>> readKeys(
-      Database db, String tree, List<String> keys) {
-    return db.query(FIND, tree, keys.toArray(String[]::new))
+  private static Future<Found> readKeys(Database db, String tree, List<FindTreeObjects> requests) {
+    var keys = new ArrayList<String>();
+    var originIds = new ArrayList<String>();
+    var paths = new ArrayList<String>();
+    for (var request : requests) {
+      keys.addAll(request.keys());
+      for (var file : request.files()) {
+        originIds.add(file.originId());
+        paths.add(file.path());
+      }
+    }
+    return db.query(
+            FIND,
+            tree,
+            keys.toArray(String[]::new),
+            originIds.toArray(String[]::new),
+            paths.toArray(String[]::new))
         .map(rows -> {
-          var found = new HashMap<String, TreeObjects>();
-          rows.forEach(row -> found.put(row.getString("wanted"), toObjects(row)));
+          var found = new Found(new HashMap<>(), new HashMap<>());
+          int recordColumn = rows.columnsNames().indexOf("origin_id");
+          for (var row : rows) {
+            found.keys().put(row.getString("wanted"), row);
+            if (row.getString(recordColumn) != null) {
+              var record = FileMetadataRepository.toFileRecord(row, recordColumn);
+              found.records().put(new FileName(record.originId(), record.path()), record);
+            }
+          }
           return found;
         });
   }
 
-  private static TreeObjects toObjects(Row row) {
-    return new TreeObjects(
-        Stream.of(row.getString("stored"), row.getString("pending"))
-            .filter(Objects::nonNull)
-            .map(
-                json -> StoredTreeMapper.fromStored(JsonCodec.decode(json, StoredTreeObject.class)))
-            .toList(),
-        row.getUUID("intent_id") == null
-            ? List.of()
-            : List.of(WriteIntentRepository.toIntent(row)));
+  private static void addObject(List<TreeObject> objects, @Nullable String json) {
+    if (json != null) {
+      objects.add(StoredTreeMapper.fromStored(JsonCodec.decode(json, StoredTreeObject.class)));
+    }
   }
 
   public Future<EmptyResponse> save(SaveTreeObject request) {

@@ -38,11 +38,11 @@ import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.time.Instant;
 import java.time.ZoneOffset;
-import java.util.ArrayList;
 import java.util.Collections;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /// Stores writes and deletes in trees that have not reached every origin.
@@ -75,23 +75,28 @@ public final class WriteIntentRepository {
   /// Has no row if the tree does not exist.
   private static final String FIND_EXISTING =
       """
-      SELECT w.* FROM tree t LEFT JOIN (unnest($2::text[]) AS u(wanted) CROSS JOIN LATERAL (
-        SELECT %s, due > now() FROM tree_write_intent
-         WHERE tree = $1 AND key = u.wanted OFFSET 0) w) ON true
-       WHERE t.name = $1
+      SELECT w.* FROM tree t LEFT JOIN (
+        SELECT %s, due > now() FROM tree_write_intent WHERE tree = $1 AND key = $2) w ON true
+      WHERE t.name = $1
       """
           .formatted(COLUMNS);
 
+  /// Replaces an existing intent only if `$10` is true.
   private static final String OPEN =
-      "INSERT INTO tree_write_intent (tree, key, intent_id, kind, sha256, size_bytes, open,"
-          + " pending_replicas, prior, due) VALUES ($1, $2, $3, $4, $5, $6, $7, $8::text::jsonb,"
-          + " $9::text::jsonb, now() + "
-          + OPEN_LEASE
-          + ") ON CONFLICT (tree, key) DO UPDATE SET intent_id = excluded.intent_id, kind ="
-          + " excluded.kind, sha256 = excluded.sha256, size_bytes = excluded.size_bytes, created_at"
-          + " = excluded.created_at, open = excluded.open, pending_replicas ="
-          + " excluded.pending_replicas, prior = excluded.prior, due = excluded.due RETURNING "
-          + COLUMNS;
+      """
+      INSERT INTO tree_write_intent
+        (tree, key, intent_id, kind, sha256, size_bytes, open, pending_replicas, prior, due)
+      SELECT name, $2::text, $3::uuid, $4::text, $5::text, $6::bigint, $7::boolean,
+        $8::text::jsonb, $9::text::jsonb, now() + %s
+      FROM tree WHERE name = $1
+      ON CONFLICT (tree, key) DO UPDATE SET intent_id = excluded.intent_id, kind = excluded.kind,
+        sha256 = excluded.sha256, size_bytes = excluded.size_bytes,
+        created_at = excluded.created_at, open = excluded.open,
+        pending_replicas = excluded.pending_replicas, prior = excluded.prior, due = excluded.due
+      WHERE $10::boolean
+      RETURNING %s
+      """
+          .formatted(OPEN_LEASE, COLUMNS);
 
   private static final String RETAIN =
       "UPDATE tree_write_intent SET open = false, journaled = true, pending_replicas ="
@@ -155,23 +160,36 @@ public final class WriteIntentRepository {
         LeaseRepository.requireNoTakeover(
             tx, CatalogLeaseContract.TREE_WRITER_LEASE, requests.getFirst().epoch());
     var locked = Database.run(tx, LOCK_KEYS, tree, keys);
-    var found = Database.run(tx, FIND_EXISTING, tree, keys);
+    // Most keys have no intent yet, and need no further round trip before the commit.
+    var inserted =
+        BatchedTransaction.forEach(
+            requests,
+            request ->
+                request.pendingReplicas().stream().allMatch(PendingReplica::observed)
+                    ? store(tx, request, request.pendingReplicas(), null)
+                    : Future.succeededFuture(Optional.<WriteIntent>empty()));
     return leased
         .compose(_ -> locked)
-        .compose(_ -> found)
+        .compose(_ -> inserted)
+        .compose(intents ->
+            BatchedTransaction.forEach(
+                IntStream.range(0, requests.size()).boxed().toList(),
+                i ->
+                    intents
+                        .get(i)
+                        .map(Future::succeededFuture)
+                        .orElseGet(() -> findAndOpen(tx, requests.get(i)))));
+  }
+
+  private static Future<WriteIntent> findAndOpen(SqlConnection tx, OpenWriteIntent request) {
+    return Database.run(tx, FIND_EXISTING, request.tree(), request.key())
         .compose(rows -> {
           if (rows.size() == 0) {
-            throw CatalogErrors.bucketNotFound(tree);
+            throw CatalogErrors.bucketNotFound(request.tree());
           }
-          var rowsByKey = new HashMap<String, Row>();
-          for (var row : rows) {
-            if (row.getUUID("intent_id") != null) {
-              rowsByKey.put(row.getString("key"), row);
-            }
-          }
-          return BatchedTransaction.forEach(
-              requests,
-              request -> upsert(tx, request, toExisting(rowsByKey.get(request.key()), request)));
+          var row = rows.iterator().next();
+          return upsert(
+              tx, request, toExisting(row.getUUID("intent_id") == null ? null : row, request));
         });
   }
 
@@ -202,27 +220,51 @@ public final class WriteIntentRepository {
     if (existing != null && existing.intent().id().equals(request.id())) {
       return Future.succeededFuture(existing.intent());
     }
-    return prepareReplicas(tx, request.pendingReplicas(), existing)
-        .compose(replicas ->
-            Database.run(
-                tx,
-                OPEN,
-                request.tree(),
-                request.key(),
-                SqlIds.uuid(request.id()),
-                request.kind().toString(),
-                request.sha256(),
-                request.sizeBytes(),
-                request.open(),
-                JsonCodec.encodeToString(
-                    new StoredReplicas(
-                        StoredTreeMapper.toStored(replicas),
-                        request.node(),
-                        request.processInstanceId(),
-                        pendingObject(request),
-                        request.event() == null ? null : request.event().label())),
-                existing == null ? null : existing.undoJson()))
-        .map(rows -> toIntent(rows.iterator().next()));
+    return BatchedTransaction.forEach(
+            request.pendingReplicas(),
+            replica ->
+                replica.observed()
+                    ? Future.succeededFuture(replica)
+                    : withLastKnownFingerprint(tx, replica, existing))
+        .compose(replicas -> store(tx, request, replicas, existing))
+        .map(stored -> stored.orElseThrow(() -> CatalogErrors.bucketNotFound(request.tree())));
+  }
+
+  /// Returns nothing if the tree does not exist, or if the key has an intent and `replaced` is
+  /// null.
+  private static Future<Optional<WriteIntent>> store(
+      SqlConnection tx,
+      OpenWriteIntent request,
+      List<PendingReplica> replicas,
+      @Nullable ExistingIntent replaced) {
+    var forgotten =
+        BatchedTransaction.forEach(
+            replicas.stream().filter(PendingReplica::target).toList(),
+            target -> Database.run(tx, FORGET_RECENT_HASH, target.originId(), target.path()));
+    var opened =
+        Database.run(
+            tx,
+            OPEN,
+            request.tree(),
+            request.key(),
+            SqlIds.uuid(request.id()),
+            request.kind().toString(),
+            request.sha256(),
+            request.sizeBytes(),
+            request.open(),
+            JsonCodec.encodeToString(
+                new StoredReplicas(
+                    StoredTreeMapper.toStored(replicas),
+                    request.node(),
+                    request.processInstanceId(),
+                    pendingObject(request),
+                    request.event() == null ? null : request.event().label())),
+            replaced == null ? null : replaced.undoJson(),
+            replaced != null);
+    return forgotten
+        .compose(_ -> opened)
+        .map(rows ->
+            rows.size() == 0 ? Optional.empty() : Optional.of(toIntent(rows.iterator().next())));
   }
 
   private static @Nullable StoredTreeObject pendingObject(OpenWriteIntent request) {
@@ -261,30 +303,6 @@ public final class WriteIntentRepository {
         tx,
         changes,
         new TreeObjectSaved(request.tree(), request.key(), object, intent.getString("event")));
-  }
-
-  /// Adds the last known fingerprint to unobserved replicas, and deletes the recent checksums of
-  /// files about to be overwritten.
-  private static Future<List<PendingReplica>> prepareReplicas(
-      SqlConnection tx, List<PendingReplica> replicas, @Nullable ExistingIntent existing) {
-    var prepared = new ArrayList<PendingReplica>();
-    Future<Void> chain = Future.succeededFuture();
-    for (var replica : replicas) {
-      chain =
-          chain
-              .compose(_ ->
-                  replica.observed()
-                      ? Future.succeededFuture(replica)
-                      : withLastKnownFingerprint(tx, replica, existing))
-              .compose(resolved -> {
-                prepared.add(resolved);
-                return replica.target()
-                    ? Database.run(tx, FORGET_RECENT_HASH, replica.originId(), replica.path())
-                        .mapEmpty()
-                    : Future.succeededFuture();
-              });
-    }
-    return chain.map(_ -> prepared);
   }
 
   private static Future<PendingReplica> withLastKnownFingerprint(
@@ -361,11 +379,13 @@ public final class WriteIntentRepository {
   /// Stores the hashes of the written files and the metadata of their key.
   private static Future<?> saveOutcome(
       SqlConnection tx, ChangeSequencer changes, UpdateWriteIntent request, Row intent) {
-    return BatchedTransaction.forEach(
-            request.written(), file -> FileMetadataRepository.putIntact(tx, file, null))
-        .compose(saved -> saveObject(tx, changes, request, intent).map(saved))
+    var files =
+        BatchedTransaction.forEach(
+            request.written(), file -> FileMetadataRepository.putIntact(tx, file, null));
+    var object = Future.succeededFuture().compose(_ -> saveObject(tx, changes, request, intent));
+    return Future.join(files, object)
         .map(saved -> {
-          saved.forEach(record -> FileMetadataRepository.addChange(changes, record));
+          files.result().forEach(record -> FileMetadataRepository.addChange(changes, record));
           return saved;
         });
   }

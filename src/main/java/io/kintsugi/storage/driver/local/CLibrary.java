@@ -14,12 +14,13 @@ final class CLibrary {
 
   /// Returns null on another platform, or if the library lacks the function.
   @SuppressWarnings("restricted")
-  static @Nullable MethodHandle find(String name, FunctionDescriptor signature) {
+  static @Nullable MethodHandle find(
+      String name, FunctionDescriptor signature, Linker.Option... options) {
     if (!System.getProperty("os.name").equals("Linux") || ValueLayout.ADDRESS.byteSize() != 8) {
       return null;
     }
     var linker = Linker.nativeLinker();
     var symbol = linker.defaultLookup().find(name);
-    return symbol.map(address -> linker.downcallHandle(address, signature)).orElse(null);
+    return symbol.map(address -> linker.downcallHandle(address, signature, options)).orElse(null);
   }
 }

@@ -11,9 +11,12 @@ import io.kintsugi.storage.driver.StorageDriver.Kind;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;
+import java.lang.foreign.Linker;
+import java.lang.foreign.MemoryLayout;
 import java.lang.foreign.MemorySegment;
 import java.lang.invoke.MethodHandle;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.util.Map;
@@ -24,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Implementation note: the JDK reaches an entry through `/proc/self/fd`, and resolving that path
 /// took most of the time of a listing. `statx` on the descriptor avoids it. Whenever that call is
-/// missing, blocked or fails, the JDK is asked, and so it alone reports errors.
+/// missing, blocked or fails, the JDK is asked, and so it reports every error but a missing entry.
 record FileStatus(Kind kind, long sizeBytes, FileTime modified, FileTime changed, long inode) {
   private static final int AT_SYMLINK_NOFOLLOW = 0x100;
   private static final int AT_NO_AUTOMOUNT = 0x800;
@@ -46,13 +49,37 @@ record FileStatus(Kind kind, long sizeBytes, FileTime modified, FileTime changed
   private static final int S_IFREG = 0100000;
   private static final int S_IFDIR = 0040000;
 
+  private static final int ENOENT = 2;
+  private static final long ERRNO_OFFSET =
+      Linker.Option.captureStateLayout().byteOffset(MemoryLayout.PathElement.groupElement("errno"));
+
   private static final @Nullable MethodHandle STATX =
       CLibrary.find(
-          "statx", FunctionDescriptor.of(JAVA_INT, JAVA_INT, ADDRESS, JAVA_INT, JAVA_INT, ADDRESS));
+          "statx",
+          FunctionDescriptor.of(JAVA_INT, JAVA_INT, ADDRESS, JAVA_INT, JAVA_INT, ADDRESS),
+          Linker.Option.captureCallState("errno"));
+
+  /// What [#callStatx] returns for an entry that does not exist.
+  private static FileStatus absent() {
+    return new FileStatus(Kind.UNREADABLE, 0, FileTime.fromMillis(0), FileTime.fromMillis(0), 0);
+  }
+
+  private boolean isAbsent() {
+    return kind == Kind.UNREADABLE;
+  }
+
+  /// Returns whether the entry is known to exist.
+  static boolean exists(int directory, Path entry) {
+    var status = callStatx(directory, LocalFileNameCodec.encodeFileName(entry));
+    return status == null ? Files.exists(entry, NOFOLLOW_LINKS) : !status.isAbsent();
+  }
 
   /// @param entry a path within the directory, of which only the last segment may be used
   static FileStatus read(int directory, Path entry) throws IOException {
     var status = callStatx(directory, LocalFileNameCodec.encodeFileName(entry));
+    if (status != null && status.isAbsent()) {
+      throw new NoSuchFileException(entry.toString());
+    }
     return status != null ? status : readByPath(entry);
   }
 
@@ -61,12 +88,16 @@ record FileStatus(Kind kind, long sizeBytes, FileTime modified, FileTime changed
       return null;
     }
     try (var arena = Arena.ofConfined()) {
-      var result = arena.allocate(STATX_BYTES + name.length + 1L, Long.BYTES);
-      MemorySegment.copy(name, 0, result, JAVA_BYTE, STATX_BYTES, name.length);
+      long stateBytes = Linker.Option.captureStateLayout().byteSize();
+      var result = arena.allocate(STATX_BYTES + stateBytes + name.length + 1, Long.BYTES);
+      var state = result.asSlice(STATX_BYTES, stateBytes);
+      var path = result.asSlice(STATX_BYTES + stateBytes);
+      MemorySegment.copy(name, 0, path, JAVA_BYTE, 0, name.length);
       int flags = AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT;
-      var path = result.asSlice(STATX_BYTES);
-      if ((int) STATX.invokeExact(directory, path, flags, WANTED_FIELDS, result) != 0
-          || (result.get(JAVA_INT, STX_MASK) & WANTED_FIELDS) != WANTED_FIELDS) {
+      if ((int) STATX.invokeExact(state, directory, path, flags, WANTED_FIELDS, result) != 0) {
+        return state.get(JAVA_INT, ERRNO_OFFSET) == ENOENT ? absent() : null;
+      }
+      if ((result.get(JAVA_INT, STX_MASK) & WANTED_FIELDS) != WANTED_FIELDS) {
         return null;
       }
       int type = result.get(JAVA_SHORT, STX_MODE) & S_IFMT;

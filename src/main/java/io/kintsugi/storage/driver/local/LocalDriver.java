@@ -265,6 +265,13 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   }
 
   @Override
+  public @Nullable PlainFile findPlainFile(String name, int maxContentBytes)
+      throws DriverException {
+    return this.<@Nullable PlainFile>call(
+        name, root -> new PlainFileFinder(supportsTags(), maxContentBytes).find(root, name));
+  }
+
+  @Override
   public Page list(String directory, String after, int limit) throws DriverException {
     return callInDirectory(
         directory,

@@ -77,8 +77,7 @@ final class LocalFileNameCodec {
   /// they are valid UTF-8 and so would denote a file of another name.
   static Path resolve(Path root, String name) {
     var path = root.resolve(name);
-    if (name.chars().noneMatch(LocalFileNameCodec::isEscapedByte)
-        || Files.exists(path, NOFOLLOW_LINKS)) {
+    if (!hasEscapedByte(name) || Files.exists(path, NOFOLLOW_LINKS)) {
       return path;
     }
     var uri = new StringBuilder(root.toUri().toString());
@@ -98,6 +97,15 @@ final class LocalFileNameCodec {
         });
     var restored = Path.of(URI.create(uri.toString()));
     return fileName(restored).equals(name) ? restored : path;
+  }
+
+  private static boolean hasEscapedByte(String name) {
+    for (int i = 0; i < name.length(); i++) {
+      if (isEscapedByte(name.charAt(i))) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private static boolean isEscapedByte(int codePoint) {

@@ -99,7 +99,7 @@ final class PathHandle implements AutoCloseable {
   /// Returns whether an entry of any kind is known to exist below this directory.
   boolean exists(String name) {
     try (var parent = openParent(name)) {
-      return Files.exists(parent.entry(name), NOFOLLOW_LINKS);
+      return FileStatus.exists(parent.descriptor, parent.entry(name));
     } catch (IOException _) {
       return false;
     }

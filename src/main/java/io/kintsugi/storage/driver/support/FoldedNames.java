@@ -76,8 +76,8 @@ public record FoldedNames(StorageDriver driver, Probe probe, boolean checksParen
     return false;
   }
 
-  /// Some file systems fold only ASCII letters.
-  private static List<String> otherSpellings(String segment) {
+  /// Returns the names that a file system may confuse with this one. Some fold only ASCII letters.
+  public static List<String> otherSpellings(String segment) {
     if (isAscii(segment) && !segment.endsWith(".")) {
       var swapped = swapCase(segment, 0x7F);
       return swapped.equals(segment) ? List.of() : List.of(swapped);
@@ -94,12 +94,18 @@ public record FoldedNames(StorageDriver driver, Probe probe, boolean checksParen
   }
 
   private static boolean isAscii(String name) {
-    return name.chars().allMatch(character -> character <= 0x7F);
+    for (int i = 0; i < name.length(); i++) {
+      if (name.charAt(i) > 0x7F) {
+        return false;
+      }
+    }
+    return true;
   }
 
   private static String swapCase(String name, int maxCodePoint) {
     var swapped = new StringBuilder();
-    for (int codePoint : name.codePoints().toArray()) {
+    for (int i = 0; i < name.length(); i = name.offsetByCodePoints(i, 1)) {
+      int codePoint = name.codePointAt(i);
       int upper = Character.toUpperCase(codePoint);
       int other = upper == codePoint ? Character.toLowerCase(codePoint) : upper;
       swapped.appendCodePoint(codePoint > maxCodePoint ? codePoint : other);

@@ -103,7 +103,9 @@ public final class FileHasher {
     }
     origin
         .run(() -> {
-          var buffer = new byte[READ_BYTES];
+          // One byte more than expected shows whether the file has grown.
+          var buffer =
+              new byte[Math.clamp(request.fingerprint().sizeBytes() - offset + 1, 1, READ_BYTES)];
           int bytesRead = file.read(ByteBuffer.wrap(buffer), offset);
           digest.update(ByteBuffer.wrap(buffer, 0, bytesRead));
           return bytesRead;

@@ -2,6 +2,7 @@ package io.kintsugi.storage.origin.file;
 
 import io.kintsugi.common.filesystem.PathExclusions;
 import io.kintsugi.common.key.Utf8Order;
+import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.FilePage;
 import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.FoundFile;
@@ -10,8 +11,10 @@ import io.kintsugi.contract.origin.OriginFileReadContract.ListFiles;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListedFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.contract.origin.OriginFileReadContract.UnreadablePath;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.storage.driver.DirectoryWalker;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
@@ -22,6 +25,7 @@ import io.kintsugi.storage.origin.io.DriverErrorMapper;
 import io.kintsugi.storage.origin.runtime.FileOrigin;
 import io.kintsugi.storage.origin.runtime.UserFilePaths;
 import io.vertx.core.Future;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -34,6 +38,7 @@ import org.jspecify.annotations.Nullable;
 /// briefly, so that the next page need not start from the root.
 public final class FileLister {
   private static final int MAX_PAGE_SIZE = 5000;
+  private static final int MIN_LOCAL_PAGE_ENTRIES = 256;
   private static final int MAX_CACHED_WALKERS = 4;
   private static final Duration WALKER_TTL = Duration.ofSeconds(10);
 
@@ -82,11 +87,12 @@ public final class FileLister {
                 .readPage(directory, after, () -> origin.pager().list(directory, after, limit))
             : origin.driver().list(directory, after, limit);
     var entries = new ArrayList<>(page.entries());
-    // An entry whose kind is unknown may be a directory.
+    // An entry whose kind is unknown may be a directory. Only a pattern can exclude a file here.
     entries.removeIf(entry ->
-        isExcluded(
-            request,
-            prefix + entry.key() + (entry.kind() == StorageDriver.Kind.UNREADABLE ? "/" : "")));
+        (entry.kind() != StorageDriver.Kind.FILE || !request.exclude().isEmpty())
+            && isExcluded(
+                request,
+                prefix + entry.key() + (entry.kind() == StorageDriver.Kind.UNREADABLE ? "/" : "")));
     return new StorageDriver.Page(entries, page.next());
   }
 
@@ -249,9 +255,15 @@ public final class FileLister {
   }
 
   private DirectoryWalker walkAfter(ListFiles request, String cursor) {
+    // Locally, each entry costs a system call. On a server, each page costs a whole listing.
+    int maxEntries =
+        origin.kind() == OriginKind.LOCAL
+            ? Math.max(request.max(), MIN_LOCAL_PAGE_ENTRIES)
+            : MAX_PAGE_SIZE;
     return DirectoryWalker.skippingUnreadable(
         origin.driver(),
-        (directory, after, limit) -> readDirectory(request, directory, after, limit),
+        (directory, after, limit) ->
+            readDirectory(request, directory, after, Math.min(limit, maxEntries)),
         request.directory(),
         cursor);
   }
@@ -390,7 +402,7 @@ public final class FileLister {
     return new FilePage(files, next, unreadable, skipped);
   }
 
-  /// Returns the fingerprint of a file without opening it.
+  /// Returns the fingerprint of a file, and on request the content of a small one.
   public Future<FoundFile> find(FindFile request) {
     var path = request.path();
     if (path.isEmpty()
@@ -408,6 +420,8 @@ public final class FileLister {
 
   private Future<FoundFile> locate(FindFile request) {
     var path = request.path();
+    var top = request.requiredDirectory();
+    int maxContentBytes = request.withContent() ? OriginFileReadContract.MAX_INLINE_BYTES : 0;
     long startNanos = origin.env().nanos();
     return origin.withCircuitBreaker(
         IoOperationType.READ,
@@ -415,17 +429,22 @@ public final class FileLister {
             origin
                 .awaitPendingChanges(path)
                 .compose(_ ->
-                    origin.runChecked(
-                        () -> FileStat.locate(origin, path, request.requiredDirectory())))
-                .onSuccess(_ ->
-                    origin.recordSuccess(IoOperationType.READ, origin.env().nanos() - startNanos))
-                .map(file ->
-                    new FoundFile(
-                        FileStat.fingerprint(file.entry()),
-                        file.path().equals(path) ? null : file.path()))
-                .recover(cause ->
-                    origin.confirmFailure(
-                        IoOperationType.READ, cause, request.requiredDirectory())));
+                    origin.runLookup(
+                        () -> FileStat.locate(origin, path, top, maxContentBytes), top))
+                .map(file -> {
+                  origin.recordSuccess(IoOperationType.READ, origin.env().nanos() - startNanos);
+                  var content = file.content();
+                  return new FoundFile(
+                      FileStat.fingerprint(file.entry()),
+                      file.path().equals(path) ? null : file.path(),
+                      content == null ? null : toInlineBytes(content));
+                }));
+  }
+
+  private static InlineBytes toInlineBytes(ByteBuffer content) {
+    var bytes = new byte[content.remaining()];
+    content.get(bytes);
+    return InlineBytes.of(bytes);
   }
 
   public Future<PathAttributes> getAttributes(GetPathAttributes request) {

@@ -5,8 +5,10 @@ import io.kintsugi.contract.origin.BlockChecksums;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileReadContract.FoundFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.RangeStreamer;
 import io.kintsugi.core.stream.ZeroCopyBuffers;
@@ -17,7 +19,7 @@ import io.kintsugi.storage.origin.runtime.FileOrigin;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.nio.ByteBuffer;
-import java.util.Arrays;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
@@ -29,6 +31,7 @@ public final class FileRangeReader extends RangeStreamer {
   private final FileOrigin origin;
   private final ReadFile request;
   private final StorageDriver.ReadHandle file;
+  private final ByteStreamSink sink;
   private final long startNanos;
 
   /// The alignment of reads; 1 if they are not verified.
@@ -44,6 +47,7 @@ public final class FileRangeReader extends RangeStreamer {
     this.origin = origin;
     this.request = request;
     this.file = file;
+    this.sink = sink;
 
     this.startNanos = startNanos;
     blockBytes =
@@ -114,28 +118,31 @@ public final class FileRangeReader extends RangeStreamer {
     if (offset == request.offset() && remainingBytes > READ_BYTES) {
       file.adviseSequentialRead(blockStart(offset), blockEnd(offset + remainingBytes - 1));
     }
-    var checksums = request.checksums();
-    int length =
-        (int) Math.min(checksums == null ? READ_BYTES : blockEnd(offset) - offset, remainingBytes);
+    // A trip to an I/O thread costs as much as reading a block from the page cache.
+    long batchBytes =
+        origin.kind() == OriginKind.LOCAL ? Math.min(remainingBytes, sink.creditBytes()) : 0;
     return origin
         .run(() -> {
-          var buffer =
-              checksums == null
-                  ? ZeroCopyBuffers.wrap(readFully(offset, length))
-                  : readVerified(offset, length, checksums);
+          List<Buffer> buffers = new ArrayList<>();
+          long position = offset;
+          do {
+            var buffer = readBlock(position, offset + remainingBytes);
+            buffers.add(buffer);
+            position += buffer.length();
+          } while (position - offset < batchBytes);
           // An in-place write can mix old and new data. Many clients only count bytes, so the last
           // buffer is withheld until the fingerprint is confirmed.
-          if (length == remainingBytes) {
+          if (position == offset + remainingBytes) {
             checkFingerprint();
           }
-          return buffer;
+          return buffers;
         })
-        .map(buffer -> {
+        .map(buffers -> {
           // Only the first read measures the origin; later ones also wait for the receiver.
           if (offset == request.offset() && !isEnded()) {
             origin.recordSuccess(IoOperationType.READ, origin.env().nanos() - startNanos);
           }
-          return List.of(buffer);
+          return buffers;
         });
   }
 
@@ -147,13 +154,16 @@ public final class FileRangeReader extends RangeStreamer {
     return Math.min(blockStart(offset) + blockBytes, request.fingerprint().sizeBytes());
   }
 
-  /// Reads and verifies the whole block that contains the range. Blocks.
-  private Buffer readVerified(long offset, int length, BlockChecksums checksums)
-      throws DriverException {
+  /// Reads from the offset to the end of its block, which is verified as a whole. Blocks.
+  private Buffer readBlock(long offset, long endOffset) throws DriverException {
+    var checksums = request.checksums();
+    if (checksums == null) {
+      return readFully(offset, (int) Math.min(READ_BYTES, endOffset - offset));
+    }
     long start = blockStart(offset);
     var block = readFully(start, (int) (blockEnd(offset) - start));
     var sha256 = Digests.newDigest("SHA-256");
-    sha256.update(block);
+    sha256.update(ZeroCopyBuffers.view(block));
     if (!checksums.matches((int) (start / blockBytes), BlockChecksums.finish(sha256))) {
       // An ordinary concurrent write is not corruption.
       checkFingerprint();
@@ -162,18 +172,33 @@ public final class FileRangeReader extends RangeStreamer {
           "File %s on origin %s does not match its checksum at offset %d"
               .formatted(request.path(), origin.id(), start));
     }
-    // A view would keep the whole block in memory while it waits for a client.
     int from = (int) (offset - start);
-    return ZeroCopyBuffers.wrap(
-        length == block.length ? block : Arrays.copyOfRange(block, from, from + length));
+    int to = (int) Math.min(block.length(), endOffset - start);
+    if (to - from == block.length()) {
+      return block;
+    }
+    // A view would keep the whole block in memory while it waits for a client.
+    var part = ZeroCopyBuffers.wrap(block.getBytes(from, to));
+    BufferLease.release(block);
+    return part;
   }
 
-  private byte[] readFully(long offset, int length) throws DriverException {
+  /// Reads off the heap if that fills most of a pooled buffer, which saves two copies.
+  private Buffer readFully(long offset, int length) throws DriverException {
+    var pooled = length > READ_BYTES / 2 ? file.readPooled(offset, length) : null;
+    if (pooled != null) {
+      requireLength(pooled.bytes().remaining(), length);
+      return pooled.toBuffer();
+    }
     var bytes = new byte[length];
-    if (file.read(ByteBuffer.wrap(bytes), offset) < length) {
+    requireLength(file.read(ByteBuffer.wrap(bytes), offset), length);
+    return ZeroCopyBuffers.wrap(bytes);
+  }
+
+  private void requireLength(int readBytes, int expectedBytes) {
+    if (readBytes < expectedBytes) {
       throw FileStat.fileChanged(origin, request.path());
     }
-    return bytes;
   }
 
   private Future<Void> requireUnchanged() {

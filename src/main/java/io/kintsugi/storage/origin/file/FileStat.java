@@ -65,8 +65,18 @@ public final class FileStat {
 
   static SymbolicLinkResolver.Target locate(FileOrigin origin, String path, String boundary)
       throws DriverException {
+    return locate(origin, path, boundary, 0);
+  }
+
+  /// @param maxContentBytes up to which size the file is also read, if that is cheap
+  static SymbolicLinkResolver.Target locate(
+      FileOrigin origin, String path, String boundary, int maxContentBytes) throws DriverException {
     if (UserFilePaths.isHidden(path)) {
       throw new DriverException(new DriverError.NotFound(path));
+    }
+    var plain = origin.findPlainFile(path, maxContentBytes);
+    if (plain != null && plain.entry().kind() == StorageDriver.Kind.FILE) {
+      return new SymbolicLinkResolver.Target(path, plain.entry(), plain.content());
     }
     if (origin.hasDirectories()) {
       origin.requireParentDirectories(path);

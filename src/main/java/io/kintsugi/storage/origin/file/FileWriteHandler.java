@@ -57,7 +57,9 @@ public final class FileWriteHandler {
 
   public void registerHandlers(String id) {
     var bus = origin.env().bus();
-    bus.handle(OriginFileWriteContract.BEGIN_FILE.at(id), this::begin);
+    bus.handle(
+        OriginFileWriteContract.BEGIN_FILE.at(id),
+        request -> origin.mounts().load().compose(_ -> begin(request)));
     bus.handle(OriginFileWriteContract.SEAL_FILE.at(id), this::seal);
     bus.handle(OriginFileWriteContract.PUBLISH_FILE.at(id), this::publish);
     bus.handle(OriginFileWriteContract.DISCARD_FILE.at(id), this::discard);

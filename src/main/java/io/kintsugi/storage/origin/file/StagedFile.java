@@ -2,6 +2,7 @@ package io.kintsugi.storage.origin.file;
 
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileWriteContract.BeginFile;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.ByteStreamSource;
@@ -11,6 +12,7 @@ import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.support.PathValidator;
 import io.kintsugi.storage.origin.health.IoOperationType;
+import io.kintsugi.storage.origin.io.DriverErrorMapper;
 import io.kintsugi.storage.origin.runtime.FileOrigin;
 import io.kintsugi.storage.origin.runtime.UserFilePaths;
 import io.vertx.core.Future;
@@ -42,6 +44,9 @@ final class StagedFile {
   private long flushedBytes;
   private long lastActivityNanos;
   private boolean sealed;
+
+  /// The final flush, or null if it has not begun.
+  private @Nullable Future<Void> prepared;
 
   /// The latest operation on the file.
   private Future<?> lastUse = Future.succeededFuture();
@@ -93,6 +98,8 @@ final class StagedFile {
       FileOrigin origin, BeginFile request, List<String> createdDirectories)
       throws DriverException {
     var path = request.path();
+    // Nothing may be created in the directory that a lost disk has left behind.
+    origin.mounts().confirmMounted(path);
     var inheritance = inheritance(request);
     createParents(origin, request.requiredDirectory(), inheritance, createdDirectories);
     if (origin.hasDirectories()) {
@@ -120,6 +127,9 @@ final class StagedFile {
       throws DriverException {
     origin.requireAvailableDirectory(requiredDirectory);
     var path = inheritance.path();
+    if (origin.isPlainDirectory(PathValidator.parent(path))) {
+      return;
+    }
     int start = requiredDirectory.isEmpty() ? 0 : requiredDirectory.length() + 1;
     for (int slash = path.indexOf('/', start); slash >= 0; slash = path.indexOf('/', slash + 1)) {
       var directory = path.substring(0, slash);
@@ -235,13 +245,20 @@ final class StagedFile {
     if (flush) {
       flushedBytes = writtenBytes;
     }
+    // The last write also flushes, which saves the seal its trip to an I/O thread.
+    boolean last = writtenBytes == request.sizeBytes() && origin.kind() == OriginKind.LOCAL;
     var written =
         origin.execute(() -> {
           file.write(ZeroCopyBuffers.view(bytes));
-          if (flush) {
+          if (last) {
+            origin.prepareToPublish(file);
+          } else if (flush) {
             file.flushAhead();
           }
         });
+    if (last) {
+      prepared = written;
+    }
     keepOpenDuring(written)
         .onSuccess(_ -> {
           storedBytes = endOffset;
@@ -269,6 +286,11 @@ final class StagedFile {
             return Future.failedFuture(
                 KintsugiException.invalid(
                     "Received fewer bytes than declared for " + request.path()));
+          }
+          if (prepared != null) {
+            // A failure has been recorded by the write.
+            return prepared.recover(
+                cause -> Future.failedFuture(DriverErrorMapper.toFailure(origin.id(), cause)));
           }
           return keepOpenDuring(origin.execute(() -> origin.prepareToPublish(file)))
               .recover(

@@ -6,6 +6,7 @@ import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.support.PathValidator;
 import io.kintsugi.storage.origin.runtime.FileOrigin;
 import io.kintsugi.storage.origin.runtime.UserFilePaths;
+import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /// Resolves symbolic links to regular files, without leaving a directory.
@@ -16,7 +17,13 @@ final class SymbolicLinkResolver {
   private static final int MAX_LINKS = 8;
 
   /// A regular file and its path, which contains no link.
-  record Target(String path, StorageDriver.Entry entry) {}
+  ///
+  /// @param content null unless the lookup has read it
+  record Target(String path, StorageDriver.Entry entry, @Nullable ByteBuffer content) {
+    Target(String path, StorageDriver.Entry entry) {
+      this(path, entry, null);
+    }
+  }
 
   private SymbolicLinkResolver() {}
 

@@ -34,6 +34,7 @@ import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.Consumer;
@@ -469,6 +470,33 @@ public final class FileOrigin extends AbstractOrigin {
     }
   }
 
+  /// The shortcut of [StorageDriver#findPlainFile]. A server's directories must each be seen,
+  /// because any of them may be a mount point. Fails like [#requireParentDirectories]. Blocks.
+  public StorageDriver.@Nullable PlainFile findPlainFile(String path, int maxContentBytes)
+      throws DriverException {
+    if (kind() != OriginKind.LOCAL) {
+      return null;
+    }
+    mounts.requireMounted(path);
+    try {
+      return driver.findPlainFile(path, maxContentBytes);
+    } catch (DriverException e) {
+      mounts.requireMounted(path);
+      throw e;
+    }
+  }
+
+  /// Returns whether [#findPlainFile] finds a directory. Blocks.
+  public boolean isPlainDirectory(String path) throws DriverException {
+    return !path.isEmpty()
+        && IoTask.unlessMissing(
+            () -> {
+              var found = findPlainFile(path, 0);
+              return found != null && found.entry().kind() == StorageDriver.Kind.DIRECTORY;
+            },
+            false);
+  }
+
   /// Fails with [DriverError.NotFound] unless the path is a directory reached without links.
   /// Blocks.
   public void requireDirectory(String directory) throws DriverException {
@@ -505,11 +533,7 @@ public final class FileOrigin extends AbstractOrigin {
     var expectedRoot = registeredRoot;
     return ioExecutor
         .run(() -> {
-          requireRoot(expectedRoot);
-          requireAvailableDirectory(requiredDirectory);
-          if (DriverErrorMapper.driverError(cause) instanceof DriverError.NotFound(var name)) {
-            mounts.confirmMounted(name);
-          }
+          confirmMissing(cause, expectedRoot, requiredDirectory);
           return true;
         })
         .transform(rootCheck ->
@@ -517,6 +541,47 @@ public final class FileOrigin extends AbstractOrigin {
                 rootCheck.succeeded()
                     ? failure
                     : toUncertainFailure(operation, rootCheck.cause())));
+  }
+
+  /// Runs a checked lookup, and handles its failure like [#confirmFailure]. A missing file is
+  /// confirmed by the same task.
+  public <T> Future<T> runLookup(IoTask<T> lookup, String requiredDirectory) {
+    var expectedRoot = registeredRoot;
+    var missing = new AtomicReference<@Nullable DriverException>();
+    IoTask<T> confirmed =
+        () -> {
+          try {
+            return lookup.call();
+          } catch (DriverException e) {
+            if (e.isNotFound()) {
+              missing.set(e);
+              confirmMissing(e, expectedRoot, requiredDirectory);
+            }
+            throw e;
+          }
+        };
+    return Future.succeededFuture()
+        .compose(_ -> runChecked(confirmed))
+        .recover(cause -> {
+          var notFound = missing.get();
+          if (notFound == null) {
+            return confirmFailure(IoOperationType.READ, cause, requiredDirectory);
+          }
+          return Future.failedFuture(
+              notFound.equals(cause)
+                  ? recordFailure(IoOperationType.READ, cause)
+                  : toUncertainFailure(IoOperationType.READ, cause));
+        });
+  }
+
+  private void confirmMissing(
+      Throwable cause, @Nullable String expectedRoot, String requiredDirectory)
+      throws DriverException {
+    requireRoot(expectedRoot);
+    requireAvailableDirectory(requiredDirectory);
+    if (DriverErrorMapper.driverError(cause) instanceof DriverError.NotFound(var name)) {
+      mounts.confirmMounted(name);
+    }
   }
 
   private KintsugiException toUncertainFailure(IoOperationType operation, Throwable cause) {

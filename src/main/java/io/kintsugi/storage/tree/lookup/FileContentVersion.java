@@ -45,6 +45,9 @@ public record FileContentVersion(
 
   /// Returns the metadata that was recorded for this content, or null.
   public @Nullable ObjectInfo info() {
+    if (objects.isEmpty()) {
+      return null;
+    }
     return objects.stream()
         .filter(this::isDescribedBy)
         .min(Comparator.comparing(TreeObject::pending))
@@ -112,6 +115,9 @@ public record FileContentVersion(
   /// Applies the conflict policy. Returns the winning version first, followed by the conflicting
   /// versions if the policy is `keep_both`. Returns an empty list if there are no replicas.
   public static List<FileContentVersion> of(List<FileReplica> replicas, ConflictPolicy conflicts) {
+    if (replicas.size() == 1) {
+      return List.of(of(replicas.getFirst(), replicas));
+    }
     var versions = new ArrayList<FileContentVersion>();
     var remaining = new ArrayList<>(replicas);
     remaining.sort(primaryOrder(conflicts));
@@ -154,10 +160,10 @@ public record FileContentVersion(
     copies.add(
         new ComparedReplica(
             primary, primary.isCorrupt() ? ReplicaRelation.CORRUPT : ReplicaRelation.CHOSEN));
-    replicas.stream()
-        .filter(copy -> !copy.equals(primary))
-        .sorted(PREFERRED)
-        .forEach(copy -> copies.add(new ComparedReplica(copy, relation(primary, copy))));
+    var others = new ArrayList<>(replicas);
+    others.removeIf(primary::equals);
+    others.sort(PREFERRED);
+    others.forEach(copy -> copies.add(new ComparedReplica(copy, relation(primary, copy))));
     return new FileContentVersion(primary, copies, List.of());
   }
 

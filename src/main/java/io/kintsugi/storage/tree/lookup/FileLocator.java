@@ -4,12 +4,15 @@ import io.kintsugi.common.filesystem.PathExclusions;
 import io.kintsugi.common.key.ConflictAliases;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
+import io.kintsugi.contract.origin.OriginFileReadContract.FoundFile;
+import io.kintsugi.contract.tree.CatalogTreeContract.FileName;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract.FindTreeObjects;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract.TreeObject;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract.TreeObjects;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.tree.TreeContract.ConflictPolicy;
+import io.kintsugi.contract.tree.TreeContract.Copy;
 import io.kintsugi.contract.tree.TreeContract.Entry;
 import io.kintsugi.contract.tree.TreeContract.FoundEntry;
 import io.kintsugi.contract.tree.TreeContract.ListEntries;
@@ -30,6 +33,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,7 +43,8 @@ import org.slf4j.LoggerFactory;
 public final class FileLocator {
   private static final Logger LOG = LoggerFactory.getLogger(FileLocator.class);
   private static final long TIMEOUT_MILLIS = 5_000;
-  private static final TreeObjects NOTHING_RECORDED = new TreeObjects(List.of(), List.of());
+  private static final TreeObjects NOTHING_RECORDED =
+      new TreeObjects(List.of(), List.of(), List.of());
 
   /// The replicas of a key as stored on the origins.
   ///
@@ -82,13 +87,16 @@ public final class FileLocator {
   private final FileMetadataLoader metadataLoader;
   private final BackgroundFileHasher hasher;
   private final TreeRegistry registry;
+  private final TreeMetadataCache metadataCache;
 
   public FileLocator(
       RuntimeEnvironment env,
       FileOriginStateCache origins,
       FileMetadataLoader metadataLoader,
       BackgroundFileHasher hasher,
-      TreeRegistry registry) {
+      TreeRegistry registry,
+      TreeMetadataCache metadataCache) {
+    this.metadataCache = metadataCache;
     this.env = env;
     this.origins = origins;
     this.metadataLoader = metadataLoader;
@@ -109,7 +117,14 @@ public final class FileLocator {
   /// Fails with NOT_FOUND if the key is known to be absent from every origin, and with UNAVAILABLE
   /// if an unreachable origin might have it.
   public Future<LocatedFile> find(Tree tree, String key) {
-    return findVersions(tree, key)
+    return find(tree, key, null);
+  }
+
+  /// Like [#find(Tree, String)], and lets the origins read the file if it is small.
+  ///
+  /// @param onContent receives each response that has content; null to ask for none
+  public Future<LocatedFile> find(Tree tree, String key, @Nullable Consumer<FoundFile> onContent) {
+    return findVersions(tree, key, onContent)
         .compose(visible -> {
           if (!visible.versions().isEmpty()) {
             var version = visible.versions().getFirst();
@@ -127,11 +142,15 @@ public final class FileLocator {
       List<FileContentVersion> versions, Map<String, String> unreachable) {}
 
   Future<VisibleVersions> findVersions(Tree tree, String key) {
+    return findVersions(tree, key, null);
+  }
+
+  private Future<VisibleVersions> findVersions(
+      Tree tree, String key, @Nullable Consumer<FoundFile> onContent) {
     if (!TreePathMapper.isValidKey(key) || PathExclusions.isExcluded(tree.exclude(), key)) {
       return Future.succeededFuture(new VisibleVersions(List.of(), Map.of()));
     }
-    return findReplicas(tree, key)
-        .compose(replicaSet -> reloadObjectsIfStale(tree, key, replicaSet))
+    return findReplicas(tree, key, (_, lookup) -> lookup, onContent)
         .map(replicaSet -> {
           var overlay = replicaSet.overlay();
           if (overlay.inDoubt()) {
@@ -146,14 +165,12 @@ public final class FileLocator {
   }
 
   /// A write that started during the lookup may have published a file whose metadata was missed.
-  private Future<ReplicaSet> reloadObjectsIfStale(Tree tree, String key, ReplicaSet found) {
+  private static ReplicaSet withLaterObjects(
+      Tree tree, ReplicaSet found, List<TreeObject> objects) {
     var versions = visibleVersions(tree, found, found.overlay()).versions();
-    if (!tree.writes() || versions.isEmpty() || versions.getFirst().info() != null) {
-      return Future.succeededFuture(found);
-    }
-    return findObjects(tree, key)
-        .map(objects ->
-            new ReplicaSet(found.replicas(), found.unreachable(), found.intent(), objects));
+    return !tree.writes() || versions.isEmpty() || versions.getFirst().info() != null
+        ? found
+        : new ReplicaSet(found.replicas(), found.unreachable(), found.intent(), objects);
   }
 
   public Future<List<TreeObject>> findObjects(Tree tree, String key) {
@@ -167,16 +184,26 @@ public final class FileLocator {
     if (keys.isEmpty()) {
       return Future.succeededFuture(NOTHING_RECORDED);
     }
-    return env.bus()
-        .request(
-            CatalogTreeObjectContract.FIND_TREE_OBJECTS, new FindTreeObjects(tree.name(), keys))
-        .recover(cause -> {
-          if (registry.mayHaveIntents(tree)) {
-            return Future.failedFuture(cause);
-          }
-          LOG.debug("Failed to load metadata: error={}", KintsugiException.from(cause).text());
-          return Future.succeededFuture(NOTHING_RECORDED);
-        });
+    return askCatalog(tree, keys, List.of()).recover(cause -> goOnWithoutCatalog(tree, cause));
+  }
+
+  private Future<TreeObjects> goOnWithoutCatalog(Tree tree, Throwable cause) {
+    if (registry.mayHaveIntents(tree)) {
+      return Future.failedFuture(cause);
+    }
+    LOG.debug("Failed to load metadata: error={}", KintsugiException.from(cause).text());
+    return Future.succeededFuture(NOTHING_RECORDED);
+  }
+
+  /// Fails while the catalog is unavailable, because a file whose hash is unknown would be served
+  /// unverified.
+  Future<TreeObjects> askCatalog(Tree tree, List<String> keys, List<FileName> files) {
+    return keys.isEmpty()
+        ? Future.succeededFuture(NOTHING_RECORDED)
+        : env.bus()
+            .request(
+                CatalogTreeObjectContract.FIND_TREE_OBJECTS,
+                new FindTreeObjects(tree.name(), keys, files));
   }
 
   /// Looks up a directory marker. Fails like [#find].
@@ -275,27 +302,78 @@ public final class FileLocator {
 
   /// Lets the caller give up a lookup, whose origin then counts as unreachable.
   public Future<ReplicaSet> findReplicas(Tree tree, String key, LookupAwaiter awaiter) {
-    // Read the intent first, so that any later change is observed on the origins.
-    return findKeys(tree, List.of(key))
-        .compose(found -> {
-          var intent = found.intents().isEmpty() ? null : found.intents().getFirst();
-          return findReplicas(tree, key, intent, found.objects(), awaiter);
-        });
+    return findReplicas(tree, key, awaiter, null);
   }
 
   private Future<ReplicaSet> findReplicas(
+      Tree tree, String key, LookupAwaiter awaiter, @Nullable Consumer<FoundFile> onContent) {
+    var files = new ArrayList<FileName>();
+    for (var source : tree.sources()) {
+      files.add(new FileName(source.originId(), TreePathMapper.toPath(source, key)));
+    }
+    var seenEarlier = metadataCache.findCopies(tree, key);
+    // Read the intent first, so that any later change is observed on the origins.
+    var asked = askCatalog(tree, List.of(key), files);
+    return asked
+        .recover(cause -> goOnWithoutCatalog(tree, cause))
+        .compose(before -> {
+          var unreachable = new LinkedHashMap<String, String>();
+          return statSources(tree, key, awaiter, onContent, unreachable)
+              .compose(items -> {
+                var intent = before.intents().isEmpty() ? null : before.intents().getFirst();
+                var replicas =
+                    metadataLoader.join(tree, List.of(items), before.records()).getFirst();
+                if (replicas.isEmpty()
+                    || (asked.succeeded() && predateLookup(replicas, seenEarlier))) {
+                  return Future.succeededFuture(
+                      new ReplicaSet(replicas, unreachable, intent, before.objects()));
+                }
+                return askCatalog(tree, List.of(key), files)
+                    .map(after -> {
+                      var current =
+                          metadataLoader.join(tree, List.of(items), after.records()).getFirst();
+                      return withLaterObjects(
+                          tree,
+                          new ReplicaSet(current, unreachable, intent, before.objects()),
+                          after.objects());
+                    });
+              });
+        });
+  }
+
+  /// Returns whether all replicas were in place before the catalog was asked. No write has then
+  /// published one of them since, and the catalog need not be asked again. Only a tag can prove it.
+  private static boolean predateLookup(List<FileReplica> replicas, List<Copy> seenEarlier) {
+    for (var replica : replicas) {
+      var fingerprint = replica.fingerprint();
+      var record = replica.record();
+      boolean known = record != null && record.fingerprint().equals(fingerprint);
+      for (var copy : seenEarlier) {
+        known |=
+            copy.fingerprint().equals(fingerprint)
+                && copy.originId().equals(replica.originId())
+                && copy.path().equals(replica.path());
+      }
+      if (!known || fingerprint.tag() == null) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /// Returns the files that the sources have, and adds the origins that fail to `unreachable`.
+  private Future<List<SourceListEntry>> statSources(
       Tree tree,
       String key,
-      @Nullable WriteIntent intent,
-      List<TreeObject> objects,
-      LookupAwaiter awaiter) {
-    var unreachable = new LinkedHashMap<String, String>();
+      LookupAwaiter awaiter,
+      @Nullable Consumer<FoundFile> onContent,
+      Map<String, String> unreachable) {
     var lookups = new ArrayList<Future<SourceListEntry>>();
     for (var source : tree.sources()) {
       var reason = origins.unreachableReason(source.originId());
       lookups.add(
           reason == null
-              ? awaiter.await(source.originId(), statFile(tree, source, key))
+              ? awaiter.await(source.originId(), statFile(tree, source, key, onContent))
               : Future.failedFuture(KintsugiException.unavailable(reason)));
     }
     return Future.join(lookups)
@@ -310,24 +388,18 @@ public final class FileLocator {
                   unreachable, tree.sources().get(i), KintsugiException.from(response.cause()));
             }
           }
-          return metadataLoader
-              .load(tree, List.of(items))
-              .map(found ->
-                  new ReplicaSet(
-                      found.isEmpty() ? List.of() : found.getFirst(),
-                      unreachable,
-                      intent,
-                      objects));
+          return Future.succeededFuture(items);
         });
   }
 
   /// Waits for a source that is busy on a slow line only if there is no other.
-  private Future<SourceListEntry> statFile(Tree tree, Source source, String key) {
+  private Future<SourceListEntry> statFile(
+      Tree tree, Source source, String key, @Nullable Consumer<FoundFile> onContent) {
     var call = OriginFileReadContract.FIND_FILE.at(source.originId());
     return env.bus()
         .request(
             tree.sources().size() == 1 ? call.withTimeoutMillis(TIMEOUT_MILLIS) : call,
-            new FindFile(TreePathMapper.toPath(source, key), source.path()),
+            new FindFile(TreePathMapper.toPath(source, key), source.path(), onContent != null),
             TIMEOUT_MILLIS)
         .map(found -> {
           var target = found.linkTarget();
@@ -335,6 +407,9 @@ public final class FileLocator {
           if (linkedKey != null && PathExclusions.isExcluded(tree.exclude(), linkedKey)) {
             throw KintsugiException.notFound(
                 key + " links to an excluded file", FailureReason.FILE);
+          }
+          if (onContent != null && found.content() != null) {
+            onContent.accept(found);
           }
           return new SourceListEntry(source, key, found.fingerprint(), false, linkedKey);
         });

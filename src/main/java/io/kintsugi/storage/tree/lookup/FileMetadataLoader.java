@@ -28,33 +28,38 @@ public final class FileMetadataLoader {
   /// Returns the replicas of each group, preserving order. Fails while the catalog is unavailable,
   /// because a file whose hash is unknown would be served unverified.
   public Future<List<List<FileReplica>>> load(Tree tree, List<List<SourceListEntry>> groups) {
-    var names = new ArrayList<FileName>();
-    for (var group : groups) {
-      group.forEach(item -> names.add(fileName(item)));
-    }
+    var names = fileNames(groups);
     if (names.isEmpty()) {
       return Future.succeededFuture(List.of());
     }
     return env.bus()
         .request(CatalogTreeContract.FIND_FILE_RECORDS, new FindFileRecords(names))
-        .map(found -> {
-          var records = new HashMap<FileName, FileRecord>();
-          found.records().forEach(r -> records.put(new FileName(r.originId(), r.path()), r));
-          for (var name : names) {
-            var unsaved = corruptReplicas.findUnsaved(name);
-            if (unsaved != null) {
-              records.put(name, unsaved);
-            }
-          }
-          return groups.stream().map(group -> toReplicas(tree, group, records)).toList();
-        });
+        .map(found -> join(tree, groups, found.records()));
+  }
+
+  static List<FileName> fileNames(List<List<SourceListEntry>> groups) {
+    var names = new ArrayList<FileName>();
+    for (var group : groups) {
+      group.forEach(item -> names.add(fileName(item)));
+    }
+    return names;
+  }
+
+  /// Like [#load], with records that the caller has read from the catalog.
+  List<List<FileReplica>> join(
+      Tree tree, List<List<SourceListEntry>> groups, List<FileRecord> found) {
+    var records = new HashMap<FileName, FileRecord>();
+    found.forEach(record -> records.put(new FileName(record.originId(), record.path()), record));
+    var replicas = new ArrayList<List<FileReplica>>(groups.size());
+    groups.forEach(group -> replicas.add(toReplicas(tree, group, records)));
+    return replicas;
   }
 
   private static FileName fileName(SourceListEntry item) {
     return new FileName(item.source().originId(), TreePathMapper.toPath(item.source(), item.key()));
   }
 
-  private static List<FileReplica> toReplicas(
+  private List<FileReplica> toReplicas(
       Tree tree, List<SourceListEntry> group, Map<FileName, FileRecord> records) {
     boolean inArchive = !tree.writes() && !tree.effectiveMaintenance().healsCorruption();
     var replicas = new ArrayList<FileReplica>();
@@ -62,13 +67,14 @@ public final class FileMetadataLoader {
       var fingerprint = item.fingerprint();
       if (fingerprint != null) {
         var name = fileName(item);
+        var unsaved = corruptReplicas.findUnsaved(name);
         replicas.add(
             new FileReplica(
                 item.source(),
                 tree.sources().indexOf(item.source()),
                 name.path(),
                 fingerprint,
-                records.get(name),
+                unsaved == null ? records.get(name) : unsaved,
                 item.linkedKey(),
                 inArchive));
       }

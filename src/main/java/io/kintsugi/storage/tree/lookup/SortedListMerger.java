@@ -64,7 +64,8 @@ final class SortedListMerger {
       // Tolerate a source that repeats a key.
       while (!buffer.items.isEmpty() && buffer.items.element().key().equals(smallest)) {
         var item = buffer.items.remove();
-        if (group.stream().noneMatch(other -> other.source().equals(item.source()))) {
+        if (group.isEmpty()
+            || group.stream().noneMatch(other -> other.source().equals(item.source()))) {
           group.add(item);
         }
       }

@@ -95,6 +95,11 @@ public final class SourceListCursor {
 
   /// Fetches the next page, which may be empty even if the cursor is not exhausted.
   public Future<List<SourceListEntry>> next() {
+    return next(pageSize);
+  }
+
+  /// Like [#next()], with another page size.
+  Future<List<SourceListEntry>> next(int maxEntries) {
     if (exhausted) {
       return Future.succeededFuture(List.of());
     }
@@ -105,7 +110,7 @@ public final class SourceListCursor {
             new ListFiles(
                 scope.directoryOn(source),
                 cursor,
-                pageSize,
+                maxEntries,
                 scope.recursive(),
                 source.path(),
                 describeDirectories,

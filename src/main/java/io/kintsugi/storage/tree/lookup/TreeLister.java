@@ -39,6 +39,7 @@ import org.jspecify.annotations.Nullable;
 /// unreadable directories is reported too, but still contributes its other files.
 public final class TreeLister {
   private static final int MAX_PAGE_SIZE = 1000;
+  private static final int SPARE_ENTRIES_DIVISOR = 16;
 
   /// A key with its entry on each source, or a common prefix if `items` is null.
   private record Row(String key, @Nullable List<SourceListEntry> items) {}
@@ -61,6 +62,7 @@ public final class TreeLister {
   private final Map<String, List<TreeObject>> objects = new HashMap<>();
   private final NavigableSet<String> skipped = new TreeSet<>(Utf8Order.COMPARATOR);
   private int failedSources;
+  private int minRequestEntries = 32;
   private @Nullable Long deadlineNanos;
 
   TreeLister(
@@ -155,6 +157,14 @@ public final class TreeLister {
     return Future.succeededFuture();
   }
 
+  /// Asks for little more than the missing rows, because what is left over is read in vain. Some
+  /// entries add no row, such as directories, so each further request may be larger.
+  private int entriesToRequest() {
+    int missing = max + 1 - rows.size();
+    minRequestEntries = Math.min(2 * minRequestEntries, max + 1);
+    return Math.max(missing + missing / SPARE_ENTRIES_DIVISOR, minRequestEntries);
+  }
+
   private Future<Void> fill(int source) {
     var cursor = cursors.get(source);
     if (cursor.elapsed().compareTo(MAX_TIME_PER_SOURCE) > 0) {
@@ -162,7 +172,7 @@ public final class TreeLister {
       return Future.succeededFuture();
     }
     return cursor
-        .next()
+        .next(entriesToRequest())
         .compose(
             items -> {
               cursor
@@ -252,28 +262,28 @@ public final class TreeLister {
     var files =
         rows.stream().filter(row -> row.items() != null && !row.key().endsWith("/")).toList();
     var keys = files.stream().map(Row::key).toList();
-    var recorded = locator.findKeys(tree, keys);
-    return metadataLoader
-        .load(tree, files.stream().map(Row::items).toList())
-        .compose(found ->
-            recorded.map(known -> {
-              addObjects(known);
-              var intents = new HashMap<String, WriteIntent>();
-              known.intents().forEach(intent -> intents.put(intent.key(), intent));
-              return buildPage(found, intents, aliases);
-            }));
+    var groups = files.stream().map(row -> Objects.requireNonNull(row.items())).toList();
+    return locator
+        .askCatalog(tree, keys, FileMetadataLoader.fileNames(groups))
+        .map(known -> {
+          addObjects(known);
+          var intents = new HashMap<String, WriteIntent>();
+          known.intents().forEach(intent -> intents.put(intent.key(), intent));
+          return buildPage(metadataLoader.join(tree, groups, known.records()), intents, aliases);
+        });
   }
 
   private EntryPage buildPage(
       List<List<FileReplica>> found,
       Map<String, WriteIntent> intents,
       NavigableMap<String, Entry> aliases) {
-    var visible = new TreeMap<String, Entry>(Utf8Order.COMPARATOR);
-    var prefixes = new TreeMap<String, Boolean>(Utf8Order.COMPARATOR);
+    // Only aliases are out of order, so the page is cheap to sort at the end.
+    var visible = new LinkedHashMap<String, Entry>();
+    var prefixes = new ArrayList<String>();
     int index = 0;
     for (var row : rows) {
       if (row.items() == null) {
-        prefixes.put(row.key(), true);
+        prefixes.add(row.key());
         continue;
       }
       var recorded = objects.getOrDefault(row.key(), List.of());
@@ -289,6 +299,8 @@ public final class TreeLister {
       var versions = FileContentVersion.of(replicas, tree.conflicts());
       if (!versions.isEmpty()) {
         visible.put(row.key(), versions.getFirst().withObjects(recorded).toEntry(row.key(), null));
+      }
+      if (versions.size() > 1) {
         addAliases(
             aliases,
             row.key(),
@@ -311,9 +323,7 @@ public final class TreeLister {
 
   /// Adds the aliases that sort before `bound`. Later ones are found again by the next page.
   private void mergeAliases(
-      NavigableMap<String, Entry> aliases,
-      NavigableMap<String, Entry> visible,
-      @Nullable String bound) {
+      NavigableMap<String, Entry> aliases, Map<String, Entry> visible, @Nullable String bound) {
     for (var alias : List.copyOf(aliases.values())) {
       var conflictOf = alias.conflictOf();
       if (conflictOf == null) {
@@ -341,12 +351,9 @@ public final class TreeLister {
     }
   }
 
-  private EntryPage truncate(
-      NavigableMap<String, Entry> visible,
-      NavigableMap<String, Boolean> prefixes,
-      boolean hasMore) {
+  private EntryPage truncate(Map<String, Entry> visible, List<String> prefixes, boolean hasMore) {
     var keys = new ArrayList<String>(visible.keySet());
-    keys.addAll(prefixes.keySet());
+    keys.addAll(prefixes);
     keys.sort(Utf8Order.COMPARATOR);
     boolean truncated = hasMore || keys.size() > max;
     var pageKeys = keys.size() > max ? keys.subList(0, max) : keys;

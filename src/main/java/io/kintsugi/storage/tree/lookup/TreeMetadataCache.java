@@ -13,8 +13,10 @@ import io.kintsugi.contract.tree.TreeContract.Tree;
 import io.kintsugi.contract.tree.TreeContract.UnreachableOrigin;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -23,8 +25,8 @@ import java.util.NavigableSet;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/// Size-bounded cache of lookup and listing results, used only when the origins of a tree cannot be
-/// reached.
+/// Size-bounded cache of lookup and listing results. They are served only when the origins of a
+/// tree cannot be reached.
 ///
 /// Every invalidation advances a sequence number. Results of requests that started before a key was
 /// invalidated are discarded, so a slow lookup cannot resurrect a deleted or overwritten file.
@@ -191,7 +193,9 @@ public final class TreeMetadataCache {
     var cacheKey = new CacheKey(tree, key);
     if (startSequence >= minValidSequence
         && changeSequences.getOrDefault(cacheKey, 0L) <= startSequence) {
-      keysByTree.computeIfAbsent(tree, _ -> new TreeSet<>(Utf8Order.COMPARATOR)).add(key);
+      if (!cache.asMap().containsKey(cacheKey)) {
+        keysByTree.computeIfAbsent(tree, _ -> new TreeSet<>(Utf8Order.COMPARATOR)).add(key);
+      }
       cache.put(cacheKey, value);
     }
   }
@@ -202,9 +206,10 @@ public final class TreeMetadataCache {
   void update(long startSequence, Tree tree, ListEntries request, EntryPage page) {
     var scope = ListScope.of(request);
     if (page.complete() && request.max() > 0) {
-      var listed = new TreeSet<>(Utf8Order.COMPARATOR);
-      listed.addAll(page.commonPrefixes());
+      var listed = new ArrayList<>(page.commonPrefixes());
       page.entries().forEach(entry -> listed.add(entry.key()));
+      listed.sort(Utf8Order.COMPARATOR);
+      var remaining = new ArrayDeque<>(listed);
       var next = page.next();
       var absent = new ArrayList<String>();
       forEachRow(
@@ -212,7 +217,7 @@ public final class TreeMetadataCache {
           scope,
           (row, _) -> {
             boolean covered = next == null || Utf8Order.isBefore(row, next);
-            if (covered && !isListed(listed, row)) {
+            if (covered && !isListed(remaining, row)) {
               absent.add(row);
             }
             return covered;
@@ -227,8 +232,13 @@ public final class TreeMetadataCache {
   }
 
   /// A directory also counts as listed if a key below it is.
-  private static boolean isListed(NavigableSet<String> listed, String row) {
-    var next = listed.ceiling(row);
+  ///
+  /// @param remaining the sorted rows of the page, of which those before `row` are removed
+  private static boolean isListed(Deque<String> remaining, String row) {
+    while (!remaining.isEmpty() && Utf8Order.isBefore(remaining.element(), row)) {
+      remaining.remove();
+    }
+    var next = remaining.peek();
     return next != null && (next.equals(row) || (row.endsWith("/") && next.startsWith(row)));
   }
 
@@ -259,20 +269,33 @@ public final class TreeMetadataCache {
       return;
     }
     var after = scope.after();
-    var key =
-        after == null || Utf8Order.isBefore(after, scope.prefix())
-            ? treeKeys.ceiling(scope.prefix())
-            : treeKeys.higher(after);
-    while (key != null && scope.positionOf(key) == ListScope.Position.WITHIN) {
+    var keys =
+        (after == null || Utf8Order.isBefore(after, scope.prefix())
+                ? treeKeys.tailSet(scope.prefix(), true)
+                : treeKeys.tailSet(after, false))
+            .iterator();
+    while (keys.hasNext()) {
+      var key = keys.next();
+      if (scope.positionOf(key) != ListScope.Position.WITHIN) {
+        return;
+      }
       var common = scope.commonPrefix(key);
       // Skip the common prefix that ended the previous page.
       if (!(common != null && common.equals(after))
           && !visitor.visit(common == null ? key : common, key)) {
         return;
       }
-      var last = common == null ? key : common + LAST_CHARACTER;
-      key = treeKeys.higher(Utf8Order.isBefore(last, key) ? key : last);
+      if (common != null) {
+        var last = common + LAST_CHARACTER;
+        keys = treeKeys.tailSet(Utf8Order.isBefore(last, key) ? key : last, false).iterator();
+      }
     }
+  }
+
+  /// Returns the replicas that the last lookup or listing of a key has seen.
+  List<Copy> findCopies(Tree tree, String key) {
+    var cached = cache.getIfPresent(new CacheKey(tree.name(), key));
+    return cached == null || cached.entry() == null ? List.of() : cached.entry().copies();
   }
 
   /// Returns the cached entry, or null on a miss.
@@ -293,7 +316,8 @@ public final class TreeMetadataCache {
         tree,
         scope,
         (row, key) -> {
-          var cached = cache.getIfPresent(new CacheKey(tree.name(), key));
+          // An ordinary read may evict, and so change the keys that are being visited.
+          var cached = cache.policy().getIfPresentQuietly(new CacheKey(tree.name(), key));
           boolean isPrefix = scope.commonPrefix(key) != null;
           return cached == null
               || (!isPrefix && cached.entry() == null)

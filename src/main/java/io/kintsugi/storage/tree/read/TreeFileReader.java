@@ -10,7 +10,10 @@ import io.kintsugi.common.transfer.CacheFillingContentSource;
 import io.kintsugi.common.transfer.ContentSource;
 import io.kintsugi.common.transfer.DownloadSender;
 import io.kintsugi.common.transfer.TransferMemoryLimiter;
+import io.kintsugi.common.transfer.TransferMemoryLimiter.Use;
 import io.kintsugi.contract.model.object.ByteRange;
+import io.kintsugi.contract.origin.OriginFileReadContract;
+import io.kintsugi.contract.origin.OriginFileReadContract.FoundFile;
 import io.kintsugi.contract.tree.TreeContract.Copy;
 import io.kintsugi.contract.tree.TreeContract.Entry;
 import io.kintsugi.contract.tree.TreeContract.OpenedEntry;
@@ -19,6 +22,8 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.InlineBytes;
+import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.storage.tree.lookup.FileContentVersion;
 import io.kintsugi.storage.tree.lookup.FileLocator;
 import io.kintsugi.storage.tree.lookup.FileReplica;
@@ -39,6 +44,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /// Opens a file of a tree for reading, trying its replicas in order of origin health, priority and
 /// latency.
@@ -144,8 +150,19 @@ public final class TreeFileReader {
   }
 
   private Future<OpenedEntry> readOnce(Tree tree, TreeDownload request) {
+    var prefetched = new ArrayList<FoundFile>();
+    // With several sources, a read that stalls must not hold up the lookup.
+    var permit =
+        tree.sources().size() == 1 && !origins.isRemote(tree.sources().getFirst().originId())
+            ? memoryLimiter.tryAcquire(Use.BRIEF, OriginFileReadContract.MAX_INLINE_BYTES)
+            : null;
     return locator
-        .find(tree, request.key())
+        .find(tree, request.key(), permit == null ? null : prefetched::add)
+        .andThen(_ -> {
+          if (permit != null) {
+            permit.release();
+          }
+        })
         .compose(found -> {
           var primary = found.version().primary();
           if (primary.isCorrupt() && primary.mayHoldEdit()) {
@@ -160,8 +177,51 @@ public final class TreeFileReader {
                         + ": the file is corrupt and no intact replica exists",
                     FailureReason.KEY));
           }
-          return open(tree, request, found, planAttempts(found.version()), new OriginRejections());
+          var sent =
+              prefetched.isEmpty() ? null : sendPrefetched(found, prefetched.removeLast(), request);
+          return sent != null
+              ? Future.succeededFuture(sent)
+              : open(tree, request, found, planAttempts(found.version()), new OriginRejections());
         });
+  }
+
+  /// Sends the content that came with the lookup. Returns null if an ordinary read is needed: to
+  /// report a mismatch, to fill the offline cache or to wait for the receiver.
+  private @Nullable OpenedEntry sendPrefetched(
+      FileLocator.LocatedFile found, FoundFile file, TreeDownload request) {
+    var content = Objects.requireNonNull(file.content());
+    var primary = found.version().primary();
+    var slice = request.range().resolve(primary.fingerprint().sizeBytes());
+    if (!file.fingerprint().equals(primary.fingerprint())
+        || !offlineCache.declines(/* remote= */ false)
+        || request.sink().creditBytes() < slice.lengthBytes()
+        || !matchesKnownHash(found.version(), content)) {
+      return null;
+    }
+    int from = (int) slice.offset();
+    request
+        .sink()
+        .write(BufferLease.narrow(content.buffer(), from, from + (int) slice.lengthBytes()));
+    request.sink().end();
+    return new OpenedEntry(
+        found.entry(),
+        slice.offset(),
+        slice.lengthBytes(),
+        primary.originId(),
+        true,
+        List.of(),
+        null);
+  }
+
+  private static boolean matchesKnownHash(FileContentVersion version, InlineBytes content) {
+    var hashed = version.primary().expectedSha256();
+    var expected = hashed == null ? version.recordedSha256() : hashed;
+    if (expected == null) {
+      return true;
+    }
+    var sha256 = Digests.newDigest("SHA-256");
+    sha256.update(content.view());
+    return HexFormat.of().formatHex(sha256.digest()).equals(expected);
   }
 
   private static KintsugiException changedInPlace(String key, FileReplica replica) {

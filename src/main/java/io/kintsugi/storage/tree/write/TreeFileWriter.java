@@ -10,6 +10,7 @@ import io.kintsugi.contract.model.bucket.BucketEventType;
 import io.kintsugi.contract.model.checksum.BodyChecksum;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.StoredHeaders;
+import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
@@ -145,20 +146,30 @@ public final class TreeFileWriter {
 
   /// Refuses a write that cannot succeed before its body is read.
   private Future<Stager> selectTargets(Tree tree, PutEntry request, TreeStallGuard guard) {
-    return locator
-        .findReplicas(tree, request.key(), guard::await)
-        .compose(replicaSet -> {
-          TreeWritePreconditions.requireCondition(
-              request.condition(), tree, request.key(), replicaSet);
-          return CounterpartAttributes.load(
-                  env,
-                  tree,
-                  request.key(),
-                  replicaSet.replicas().stream().map(FileReplica::source).toList(),
-                  replicaSet.unreachable())
-              .compose(counterpart -> withOriginal(counterpart, request))
-              .map(counterpart -> new Stager(tree, request, guard, replicaSet, counterpart));
-        });
+    // A lookup cannot change the choice of an only source, and a small body costs little if the
+    // lookup before publishing refuses it. Only a lookup finds a server's lost disks.
+    boolean skipsLookup =
+        tree.sources().size() == 1
+            && request.condition().equals(WritePrecondition.NONE)
+            && request.sizeBytes() <= OriginFileWriteContract.WINDOW_BYTES
+            && !origins.isRemote(tree.sources().getFirst().originId())
+            && origins.unreachableReason(tree.sources().getFirst().originId()) == null;
+    var lookup =
+        skipsLookup
+            ? Future.succeededFuture(
+                new FileLocator.ReplicaSet(List.of(), Map.of(), null, List.of()))
+            : locator.findReplicas(tree, request.key(), guard::await);
+    return lookup.compose(replicaSet -> {
+      TreeWritePreconditions.requireCondition(request.condition(), tree, request.key(), replicaSet);
+      return CounterpartAttributes.load(
+              env,
+              tree,
+              request.key(),
+              replicaSet.replicas().stream().map(FileReplica::source).toList(),
+              replicaSet.unreachable())
+          .compose(counterpart -> withOriginal(counterpart, request))
+          .map(counterpart -> new Stager(tree, request, guard, replicaSet, counterpart));
+    });
   }
 
   private Future<PathAttributes> withOriginal(PathAttributes counterpart, PutEntry request) {
