@@ -38,9 +38,18 @@ final class SpillingMap implements AutoCloseable {
   private long loadedBytes;
 
   /// An entry of a leaf has a value. That of an inner node has a child with no lower key.
-  record Entry(String key, @Nullable Object content) implements Comparable<Entry> {
+  ///
+  /// @param decoded the value as it was put, until the node is dropped
+  record Entry(String key, @Nullable Object content, @Nullable Record decoded)
+      implements Comparable<Entry> {
+    Entry(String key, @Nullable Object content) {
+      this(key, content, null);
+    }
+
     <T> T value(Class<T> type) {
-      return JsonCodec.decode((byte[]) requireNonNull(content), type);
+      return type.isInstance(decoded)
+          ? type.cast(requireNonNull(decoded))
+          : JsonCodec.decode((byte[]) requireNonNull(content), type);
     }
 
     private int storedBytes() {
@@ -76,7 +85,7 @@ final class SpillingMap implements AutoCloseable {
   /// Creates an empty map.
   ///
   /// @param directory holds the file, unless it is within one of the origins
-  /// @param budgetBytes counts the stored form; the heap takes about twice as much
+  /// @param budgetBytes counts the stored form; the heap takes about four times as much
   SpillingMap(Path directory, List<SourceDisk> origins, long budgetBytes) {
     this.directory = directory;
     this.origins = origins;
@@ -112,7 +121,7 @@ final class SpillingMap implements AutoCloseable {
   }
 
   void put(String key, Record value) {
-    update(new Entry(key, JsonCodec.encode(value)));
+    update(new Entry(key, JsonCodec.encode(value), value));
   }
 
   void remove(String key) {

@@ -300,6 +300,9 @@ final class TargetDirectory implements AutoCloseable {
 
   /// Encodes a name as UTF-8. `Path.of(String)` would use the character set of the locale.
   private static Path toPath(String name) {
+    if (StandardCharsets.US_ASCII.newEncoder().canEncode(name)) {
+      return Path.of(name);
+    }
     var bytes = HexFormat.of().withPrefix("%").formatHex(name.getBytes(StandardCharsets.UTF_8));
     return Path.of(URI.create("file:///" + bytes)).getFileName();
   }
