@@ -24,6 +24,8 @@ public final class NodeCommands {
     descriptions.put(
         CONFIG_CHECK, "Tests the settings, database and peers of serve; changes nothing.");
     descriptions.put("certs", "Issues the certificates of cluster nodes.");
+    descriptions.put(
+        "class-cache", "Creates the caches that speed up starts; add node or cli for only one.");
     descriptions.put("control", "Runs a standalone analytics control process.");
     descriptions.put("worker", "Runs a standalone analytics worker.");
     descriptions.put(
@@ -41,7 +43,7 @@ public final class NodeCommands {
           case "recover" -> new RecoverOptions();
           case "certs" -> new CertsCommand();
           case "control", "worker" -> new AnalyticsOptions();
-          case "server" -> CommandSpec.create(); // The launcher translates its arguments.
+          case "server", "class-cache" -> CommandSpec.create(); // The launcher reads the arguments.
           default -> throw new IllegalArgumentException("Unknown command " + name);
         };
     var parser = new CommandLine(options).setCommandName("kintsugi " + name);

@@ -64,7 +64,7 @@ final class CommandRegistry {
         Growth:     pool, gc, cluster, nodes
         Access:     users, tokens
         Recovery:   cluster-key, backup, recover, rebuild-catalog, extract
-        Setup:      config, profiles, completion, help
+        Setup:      config, profiles, class-cache, completion, help
 
       For processes that you deploy by hand:
         certs       Issues the certificates of cluster nodes.
