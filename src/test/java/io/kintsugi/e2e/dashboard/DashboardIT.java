@@ -431,7 +431,7 @@ class DashboardIT extends DashboardFixture {
         Map.of(
             "/", "io/kintsugi/dashboard/index.html",
             "/ui/js/main.js", "io/kintsugi/dashboard/js/main.js",
-            "/docs/swagger-ui.css", "META-INF/resources/webjars/swagger-ui/5.35.1/swagger-ui.css");
+            "/docs/swagger-ui.css", "META-INF/resources/webjars/swagger-ui/5.36.0/swagger-ui.css");
     for (var entry : planted.entrySet()) {
       var file = node.data().resolve(entry.getValue());
       Files.createDirectories(file.getParent());

@@ -184,7 +184,7 @@ class RestVerticleTest extends RestFixture {
             "/ui/js/",
             "/ui/none.js",
             "/ui/..%2F..%2F..%2Flogback.xml",
-            "/ui/webjars/swagger-ui/5.35.1/index.html")) {
+            "/ui/webjars/swagger-ui/5.36.0/index.html")) {
       assertThat(client.get(path).status()).as(path).isEqualTo(404);
     }
   }

@@ -27,6 +27,11 @@ final class RequestOptionValidator {
   static void validate(S3RequestHead head, S3Operation operation) {
     rejectMinioOptions(head, operation);
     rejectHeaders(head, "x-amz-mfa", "x-amz-write-offset-bytes");
+    rejectHeaders(
+        head,
+        "x-amz-object-lock-event-hold",
+        "x-amz-object-lock-event-hold-duration-days",
+        "x-amz-object-lock-event-hold-duration-years");
     if (!head.method().equals("GET") && !head.method().equals("HEAD")) {
       rejectUnknownSubResource(head);
     }

@@ -81,7 +81,7 @@ function PolicyEditor({ name, policy }) {
     } catch (error) {
       if (error.status !== 412) throw error;
       setNewer(await loadPolicy(name));
-      throw new Error('Someone else has changed the policy. Compare it with yours; saving again replaces it.');
+      throw new Error('Someone else has changed the policy. Compare it with yours; saving again replaces it.', { cause: error });
     }
     closeDialog();
     toast('Policy saved');

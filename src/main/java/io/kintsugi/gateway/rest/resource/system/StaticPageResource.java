@@ -15,7 +15,7 @@ public final class StaticPageResource {
   private static final String HTML = "text/html; charset=utf-8";
 
   /// The version must match the WebJar in the POM.
-  private static final String VIEWER_FILES = "META-INF/resources/webjars/swagger-ui/5.35.1/";
+  private static final String VIEWER_FILES = "META-INF/resources/webjars/swagger-ui/5.36.0/";
 
   private static final String VIEWER_SCRIPT =
       """
