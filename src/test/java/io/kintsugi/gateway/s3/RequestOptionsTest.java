@@ -196,6 +196,7 @@ class RequestOptionsTest {
         "PUT /b-1/k;x-amz-object-lock-event-hold-duration-days: 1",
         "POST /b-1/k?uploads;x-amz-object-lock-event-hold-duration-years: 1",
         "PUT /b-1/k?retention;;<Retention><EventHold>ON</EventHold></Retention>",
+        "PUT /b-1/k?retention;;<Retention><EventHoldDuration/></Retention>",
         "PUT /b-1/k;x-amz-checksum-xxhash3: AAAAAAAAAAA=",
         "PUT /b-1/k;x-amz-meta-snowball-auto-extract: true",
         "PUT /b-1/k;x-minio-source-mtime: 2020-01-01T00:00:00Z",
