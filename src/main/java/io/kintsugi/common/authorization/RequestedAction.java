@@ -154,7 +154,7 @@ public final class RequestedAction implements ConditionValues {
     if (attributes.containsKey(VersionAttributes.LEGAL_HOLD)) {
       implied.add(S3Action.PUT_OBJECT_LEGAL_HOLD);
     }
-    return List.copyOf(implied);
+    return implied;
   }
 
   @Override

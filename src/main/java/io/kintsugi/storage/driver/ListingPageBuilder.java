@@ -59,7 +59,7 @@ public final class ListingPageBuilder<T> {
         return isDirectory() ? Character.compare(SLASH, other.name.charAt(name.length())) : -1;
       }
       if (name.length() > other.name.length() && name.startsWith(other.name)) {
-        return -other.compareTo(this);
+        return -Integer.signum(other.compareTo(this));
       }
       return name.equals(other.name)
           ? Boolean.compare(isDirectory(), other.isDirectory())

@@ -10,7 +10,7 @@ public final class IdentityAuditActions {
 
   private IdentityAuditActions() {}
 
-  /// Returns one action for each audit entry, such as `disableUser` and `changeUserRights`.
+  /// Returns one action for each audit entry, such as "disableUser" and "changeUserRights".
   ///
   /// @param operation `changeUser`, `changeGroup` or `changeS3Key`, which names any other change
   /// @param disabled null if the call keeps the state

@@ -78,7 +78,7 @@ final class DurabilityCalculation {
 
   /// How many losses of each kind some data tolerates, and the unreachable origins that hold it.
   ///
-  /// @param shards the spare shards, of which those with one `domain` label count as one
+  /// @param shards the spare shards, of which those with one domain label count as one
   /// @param spareShards the spare shards, whatever their labels
   /// @param deferred the shards that are yet to be uploaded
   /// @param uploadable those of them whose origin accepts shards
