@@ -83,7 +83,8 @@ class AgedStoreIT {
             .results()
             .mapToLong(match -> Long.parseLong(match.group(1)))
             .sum();
-    long rows = Math.min(countDashboardRows(store), countDashboardRows(store));
+    long firstRows = countDashboardRows(store);
+    long rows = Math.min(firstRows, countDashboardRows(store));
     var costs = new Costs(heapObjects, store.objectTableBytes(), rows);
     System.out.println(costs);
     return costs;

@@ -107,23 +107,28 @@ final class CrashWorkload implements CrashRound {
 
   @Override
   public void damage(Path data) throws IOException, SQLException {
-    if (workload == Workload.HEAL_FILE) {
-      var shards = new NodeShardFiles(data).shards(BUCKET);
-      for (int client = 0; client < DAMAGED_OBJECTS; client++) {
-        var files = shards.getOrDefault(key(client, 0), List.of());
-        for (int lost = 0; lost < LOST_SHARDS; lost++) {
-          Files.delete(files.get((client + lost) % files.size()));
+    switch (workload) {
+      case HEAL_FILE -> {
+        var shards = new NodeShardFiles(data).shards(BUCKET);
+        for (int client = 0; client < DAMAGED_OBJECTS; client++) {
+          var files = shards.getOrDefault(key(client, 0), List.of());
+          for (int lost = 0; lost < LOST_SHARDS; lost++) {
+            Files.delete(files.get((client + lost) % files.size()));
+          }
         }
       }
-    } else if (workload == Workload.HEAL_SMALL) {
-      for (int client = 0; client < DAMAGED_OBJECTS; client++) {
-        corruptReplicas(data, key(client, 0));
+      case HEAL_SMALL -> {
+        for (int client = 0; client < DAMAGED_OBJECTS; client++) {
+          corruptReplicas(data, key(client, 0));
+        }
       }
-    } else if (workload == Workload.COLLECT) {
-      var shards = new NodeShardFiles(data).shards(BUCKET);
-      for (int client = 0; client < DAMAGED_OBJECTS; client++) {
-        createOrphans(data, shards.getOrDefault(key(client, 0), List.of()));
+      case COLLECT -> {
+        var shards = new NodeShardFiles(data).shards(BUCKET);
+        for (int client = 0; client < DAMAGED_OBJECTS; client++) {
+          createOrphans(data, shards.getOrDefault(key(client, 0), List.of()));
+        }
       }
+      default -> {}
     }
   }
 
