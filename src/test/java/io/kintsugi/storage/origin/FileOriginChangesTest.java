@@ -17,7 +17,9 @@ import io.kintsugi.contract.origin.OriginFileReadContract.ListFiles;
 import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.contract.origin.OriginFileWriteContract;
 import io.kintsugi.contract.origin.OriginFileWriteContract.BeginFile;
+import io.kintsugi.contract.origin.OriginFileWriteContract.CreateDirectory;
 import io.kintsugi.contract.origin.OriginFileWriteContract.PublishFile;
+import io.kintsugi.contract.origin.OriginFileWriteContract.RemoveDirectory;
 import io.kintsugi.contract.origin.OriginFileWriteContract.RemoveFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.SealFile;
 import io.kintsugi.contract.origin.OriginKind;
@@ -222,6 +224,33 @@ class FileOriginChangesTest {
     var unanswered = new RemoveFile("slow", find("slow"), false, 1);
     assertThatThrownBy(() -> fixture.request(remove, unanswered));
     assertThat(fixture.unfencedRemovals).hasSize(1);
+  }
+
+  @Test
+  void removalOfASharedDirectoryIsRecordedAndBlocksItsCreationElsewhere() throws Exception {
+    var recorded = new CopyOnWriteArrayList<String>();
+    fixture.unfencedRemovals.add(new UnfencedRemoval("1", ID, FoldedNames.fold("late/"), "paused"));
+    fixture.with("clustered", true);
+    startWithShare(() ->
+        new ForwardingDriver(new LocalDriver(files)) {
+          @Override
+          public void removeDirectory(String directory) throws DriverException {
+            fixture.unfencedRemovals.forEach(removal -> recorded.add(removal.path()));
+            super.removeDirectory(directory);
+          }
+        });
+    Files.createDirectory(files.resolve("empty"));
+
+    fixture.request(
+        OriginFileWriteContract.REMOVE_DIRECTORY.at(ID), new RemoveDirectory("empty", false, 1));
+
+    assertThat(files.resolve("empty")).doesNotExist();
+    assertThat(recorded).contains(FoldedNames.fold("empty/"));
+    await().until(() -> fixture.unfencedRemovals.size() == 1);
+    var creation = new CreateDirectory("late", "", PathAttributes.NONE, 1);
+    FileSyncTest.assertFails(
+        FailureCode.UNAVAILABLE,
+        () -> fixture.request(OriginFileWriteContract.CREATE_DIRECTORY.at(ID), creation));
   }
 
   @Test

@@ -9,11 +9,13 @@ import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.support.PathValidator;
 import io.kintsugi.storage.origin.health.IoOperationType;
+import io.kintsugi.storage.origin.io.IoTask;
 import io.kintsugi.storage.origin.runtime.FileOrigin;
 import io.kintsugi.storage.origin.runtime.UserFilePaths;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.Objects;
+import java.util.function.Function;
 
 /// Creates and removes the directories of a file origin.
 final class DirectoryWriteHandler {
@@ -46,11 +48,21 @@ final class DirectoryWriteHandler {
 
   Future<DirectoryRemoval> remove(RemoveDirectory request) {
     var path = UserFilePaths.requireValid(request.path());
+    IoTask<Boolean> removal =
+        () -> {
+          origin.removeDirectory(path);
+          return true;
+        };
+    Function<IoTask<Boolean>, Future<DirectoryRemoval>> runner =
+        task ->
+            origin.runFencedRemoval(
+                path + "/",
+                request.epoch(),
+                () -> new DirectoryRemoval(removeIfEmpty(path, request.pruning(), task)));
     return recordFailure(
-        origin.runFenced(
-            path + "/",
-            request.epoch(),
-            () -> new DirectoryRemoval(removeIfEmpty(path, request.pruning()))));
+        origin.isShared()
+            ? origin.unfencedRemovals().remove(path + "/", removal, runner)
+            : runner.apply(removal));
   }
 
   private <T> Future<T> recordFailure(Future<T> result) {
@@ -59,14 +71,14 @@ final class DirectoryWriteHandler {
   }
 
   /// Returns whether the directory is absent afterwards.
-  private boolean removeIfEmpty(String path, boolean pruning) throws DriverException {
+  private boolean removeIfEmpty(String path, boolean pruning, IoTask<Boolean> removal)
+      throws DriverException {
     try {
       origin.requireDirectory(path);
       if (pruning && origin.hasDirectories() && hasOwnAttributes(path)) {
         return false;
       }
-      origin.removeDirectory(path);
-      return true;
+      return removal.call();
     } catch (DriverException e) {
       if (e.isNotFound()) {
         return true;

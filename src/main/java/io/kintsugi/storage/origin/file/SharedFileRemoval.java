@@ -60,7 +60,12 @@ final class SharedFileRemoval {
   }
 
   private Future<EmptyResponse> removeWithoutSpace() {
-    return origin.unfencedRemovals().remove(path, this::removeIfUnchanged);
+    IoTask<Boolean> removal =
+        () -> {
+          origin.driver().remove(path);
+          return true;
+        };
+    return origin.unfencedRemovals().remove(path, removal, this::removeIfUnchanged);
   }
 
   private Future<EmptyResponse> removeIfUnchanged(IoTask<Boolean> removal) {

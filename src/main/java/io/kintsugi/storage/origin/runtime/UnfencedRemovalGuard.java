@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Keeps a plain removal from a share, which no later owner can stop, away from newer files.
+/// Keeps a plain removal, which no later owner can stop, away from newer files and directories.
 ///
 /// The owner records the removal in the catalog first. If another node takes the origin over
 /// meanwhile, it writes nothing at that path until the removal has ended, or its node has been
@@ -41,8 +41,11 @@ public final class UnfencedRemovalGuard {
     this.context = context;
   }
 
-  /// Records a removal, and then passes the blocking task that carries it out to `runner`.
-  public <T> Future<T> remove(String path, Function<IoTask<Boolean>, Future<T>> runner) {
+  /// Records a removal, and then passes `action` to `runner`, wrapped so that it ends the record.
+  ///
+  /// @param path ends with a slash for a directory
+  public <T> Future<T> remove(
+      String path, IoTask<Boolean> action, Function<IoTask<Boolean>, Future<T>> runner) {
     var env = origin.env();
     var id = HexFormat.of().toHexDigits(env.random().nextLong());
     var removal = new UnfencedRemoval(id, origin.id(), FoldedNames.fold(path), env.node());
@@ -54,7 +57,7 @@ public final class UnfencedRemovalGuard {
           if (claimed.getAndSet(true)) {
             throw new DriverException(new DriverError.Timeout(path));
           }
-          return removeAndEnd(path, removal);
+          return removeAndEnd(action, removal);
         };
     return env.bus()
         .request(BEGIN_UNFENCED_REMOVAL, removal)
@@ -67,9 +70,10 @@ public final class UnfencedRemovalGuard {
   }
 
   /// Keeps the record if the request may still reach the server. Blocks.
-  private boolean removeAndEnd(String path, UnfencedRemoval removal) throws DriverException {
+  private boolean removeAndEnd(IoTask<Boolean> action, UnfencedRemoval removal)
+      throws DriverException {
     try {
-      origin.driver().remove(path);
+      action.call();
     } catch (DriverException e) {
       if (!(e.error() instanceof DriverError.Timeout
           || e.error() instanceof DriverError.Disconnected)) {
@@ -98,7 +102,7 @@ public final class UnfencedRemovalGuard {
 
   /// Fails with UNAVAILABLE while a former owner may still remove what is written at the path.
   Future<Void> requireNoForeignRemoval(String path) {
-    if (!origin.isShared() || !origin.hasDirectories() || (foreign != null && find(path) == null)) {
+    if (!origin.isShared() || (foreign != null && find(path) == null)) {
       return Future.succeededFuture();
     }
     var env = origin.env();
