@@ -272,6 +272,44 @@ class GrowIntoClusterIT {
     assertThat(rest.get("/api/v1/origins/cloud").path("node").asText()).isEqualTo("n1");
   }
 
+  @Test
+  @Order(4)
+  void treeOnASharedBucketIsWrittenAndEmptiedThroughAnotherNode() throws Exception {
+    var rest = cluster.node("n1").rest();
+    try (var s3 = new NodeS3Client(cluster.node("n2").s3Url())) {
+      s3.createBucket("backing");
+      s3.put("backing", "existing", new byte[1]);
+    }
+    rest.post(
+        "/api/v1/origins",
+        """
+        {"id": "backing", "origin_type": "s3", "role": "files", "endpoint": "%s", "bucket": "backing",
+         "path_style": true, "credentials": {"access_key": "%s", "secret_key": "%s"}}
+        """
+            .formatted(
+                cluster.node("n2").s3Url(), NodeS3Client.ACCESS_KEY, NodeS3Client.SECRET_KEY));
+    rest.put("/api/v1/trees/inbox", "{\"sources\": [{\"origin\": \"backing\"}], \"writes\": true}");
+
+    try (var s3 = new NodeS3Client(cluster.node("n3").s3Url())) {
+      await()
+          .atMost(TIMEOUT)
+          .ignoreExceptions()
+          .untilAsserted(() -> s3.put("inbox", "a/file", new byte[] {1}));
+      s3.put("inbox", "a/file", new byte[] {2});
+      assertThat(s3.get("backing", "a/file")).containsExactly(2);
+      s3.put("inbox", "folder/", new byte[0]);
+      assertThat(s3.get("inbox", "folder/")).isEmpty();
+
+      for (var key : List.of("a/file", "folder/")) {
+        s3.client().deleteObject(request -> request.bucket("inbox").key(key));
+      }
+
+      assertThat(s3.client().listObjectsV2(request -> request.bucket("backing")).contents())
+          .map(object -> object.key())
+          .containsExactly("existing");
+    }
+  }
+
   private static void awaitTreeReadable(String name) {
     try (var s3 = new NodeS3Client(cluster.node(name).s3Url())) {
       await()

@@ -313,6 +313,12 @@ class FileOriginChangesTest {
               new OriginCredentials(Map.of("access_key", "a", "secret_key", "s")),
               null));
 
+      fixture.request(
+          OriginFileWriteContract.CREATE_DIRECTORY.at(ID),
+          new CreateDirectory("folder", "", PathAttributes.NONE, 1));
+      fixture.request(
+          OriginFileWriteContract.REMOVE_DIRECTORY.at(ID), new RemoveDirectory("folder", false, 1));
+
       var stagingId = stage("k");
       var beforeLeaseCheck = changesOfK(server);
       publish(stagingId);

@@ -38,10 +38,12 @@ final class FormerOwnerFence {
   }
 
   /// Must succeed before the path is changed. Blocks.
+  ///
+  /// @param path ends with a slash for a directory, whose marker is never uploaded in parts
   void protect(String path) throws DriverException {
     if (hasDirectories) {
       clearDirectory(PathValidator.parent(path));
-    } else if (cleared.getIfPresent(path) == null) {
+    } else if (!path.endsWith("/") && cleared.getIfPresent(path) == null) {
       driver.abortForeignUploads(path, Duration.ofNanos(nanos.getAsLong() - startNanos));
       cleared.put(path, true);
     }
