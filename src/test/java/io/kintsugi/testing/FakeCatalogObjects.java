@@ -84,6 +84,8 @@ import org.jspecify.annotations.Nullable;
 
 /// The buckets and object versions of [InMemoryCatalog], with fault injection for commits.
 public final class FakeCatalogObjects {
+  private static final String MIRROR_SUFFIX = ".mirror";
+
   private static final Comparator<String> BY_BYTES =
       (a, b) ->
           Arrays.compareUnsigned(
@@ -193,7 +195,7 @@ public final class FakeCatalogObjects {
         });
     handle(bus, CatalogContract.DELETE_OBJECTS, this::delete);
     handle(bus, CatalogContract.HEAD_OBJECT, this::head);
-    handle(bus, CatalogContract.FIND_OBJECT, this::findEntry);
+    handle(bus, CatalogContract.FIND_OBJECT, this::findThroughMirror);
     handle(bus, CatalogContract.LIST_OBJECTS, this::list);
     handle(bus, CatalogContract.LIST_VERSIONS, this::listVersions);
     handle(bus, CatalogRestripeContract.SWAP_SEGMENT, this::swap);
@@ -598,7 +600,7 @@ public final class FakeCatalogObjects {
   private CommitResult applyShare(String bucket, SharedVersion version, ClientCopy copy) {
     var key = version.key();
     check(bucket, key, copy.condition());
-    var source = find(bucket, key, version.sourceId());
+    var source = find(bucket, version.keyOfSource(), version.sourceId());
     var info =
         new ObjectInfo(
             source.info().sizeBytes(),
@@ -668,6 +670,27 @@ public final class FakeCatalogObjects {
 
   public synchronized void resetFindCount() {
     finds = 0;
+  }
+
+  /// Returns the name of another bucket, in which reads find the objects of this one.
+  public static String mirrorOf(String bucket) {
+    return bucket + MIRROR_SUFFIX;
+  }
+
+  private ObjectEntry findThroughMirror(FindObject request) {
+    var bucket = request.bucket().replace(MIRROR_SUFFIX, "");
+    var found =
+        findEntry(
+            new FindObject(
+                bucket, request.key(), request.versionId(), request.range(), request.dataId()));
+    return new ObjectEntry(
+        request.bucket(),
+        found.key(),
+        found.versionId(),
+        found.info(),
+        found.segments(),
+        found.publicId(),
+        found.dataId());
   }
 
   private synchronized ObjectEntry findEntry(FindObject request) {

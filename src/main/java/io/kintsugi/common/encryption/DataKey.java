@@ -33,12 +33,14 @@ import org.jspecify.annotations.Nullable;
 public final class DataKey {
   private static final int KEY_BYTES = 32;
 
+  private final byte[] secret;
   private final AesGcmHkdfStreaming aead;
   private final EncryptionMode mode;
   private final String wrapped;
 
   private DataKey(byte[] secret, EncryptionMode mode, String wrapped)
       throws GeneralSecurityException {
+    this.secret = secret;
     aead = newAead(secret);
     this.mode = mode;
     this.wrapped = wrapped;
@@ -49,14 +51,11 @@ public final class DataKey {
       KeyRing keys, EncryptionRequest request, String bucket, String key) {
     var secret = Random.randBytes(KEY_BYTES);
     var customerKey = request.customerKey();
-    var context = wrappingContext(bucket, key, "");
     try {
-      return customerKey == null
-          ? new DataKey(secret, EncryptionMode.SSE_S3, wrap(keys.current(), context, secret))
-          : new DataKey(
-              secret,
-              EncryptionMode.SSE_C,
-              EncryptionMetadata.SSE_C_PREFIX + wrap(decode(customerKey), context, secret));
+      return new DataKey(
+          secret,
+          customerKey == null ? EncryptionMode.SSE_S3 : EncryptionMode.SSE_C,
+          wrap(keys, customerKey, wrappingContext(bucket, key, ""), secret));
     } catch (GeneralSecurityException e) {
       throw KintsugiException.of(FailureCode.INTERNAL_ERROR, "Cannot create a data key")
           .withCause(e);
@@ -144,6 +143,16 @@ public final class DataKey {
     }
   }
 
+  /// Returns the form to store for another object that shares the data.
+  public String wrapFor(
+      KeyRing keys, @Nullable CustomerKey customerKey, String bucket, String key) {
+    try {
+      return wrap(keys, customerKey, wrappingContext(bucket, key, ""), secret);
+    } catch (GeneralSecurityException e) {
+      throw KintsugiException.of(FailureCode.INTERNAL_ERROR, "Cannot wrap a data key").withCause(e);
+    }
+  }
+
   public EncryptionMode mode() {
     return mode;
   }
@@ -163,6 +172,14 @@ public final class DataKey {
     StreamSegmentDecrypter decrypter = aead.newStreamSegmentDecrypter();
     decrypter.init(header, partContext(partNumber));
     return decrypter;
+  }
+
+  private static String wrap(
+      KeyRing keys, @Nullable CustomerKey customerKey, byte[] context, byte[] secret)
+      throws GeneralSecurityException {
+    return customerKey == null
+        ? wrap(keys.current(), context, secret)
+        : EncryptionMetadata.SSE_C_PREFIX + wrap(decode(customerKey), context, secret);
   }
 
   private static String wrap(ClusterKey generation, byte[] context, byte[] secret)

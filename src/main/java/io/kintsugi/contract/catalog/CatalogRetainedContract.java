@@ -37,19 +37,32 @@ public final class CatalogRetainedContract {
 
   /// A compare-and-set on the current version of a key. The ids are the internal ones.
   ///
-  /// @param sourceId a version of the same key, or null to delete the object
+  /// @param sourceId a version of the same key or of the copy's source key, or null to delete the
+  ///   object
   /// @param expectedHeadId the current version or delete marker, or null if there is none
   /// @param copy null to restore the source's metadata
   public record SharedVersion(
       String key,
       @Nullable String sourceId,
       @Nullable String expectedHeadId,
-      @Nullable ClientCopy copy) {}
+      @Nullable ClientCopy copy) {
+    /// Returns the key that the source must have.
+    public String keyOfSource() {
+      return copy == null || copy.sourceKey() == null ? key : copy.sourceKey();
+    }
+  }
 
   /// A client's copy, which is idempotent by its new id. The size, ETag and data key never change.
   ///
+  /// @param info for an SSE-C source of another key, with the data key wrapped for the new one
   /// @param condition replaces the expected head, and fails the call with PRECONDITION_FAILED
-  public record ClientCopy(String versionId, ObjectInfo info, WritePrecondition condition) {}
+  /// @param sourceKey null for the same key. A source of another key must not have been deleted.
+  public record ClientCopy(
+      String versionId, ObjectInfo info, WritePrecondition condition, @Nullable String sourceKey) {
+    public ClientCopy(String versionId, ObjectInfo info, WritePrecondition condition) {
+      this(versionId, info, condition, null);
+    }
+  }
 
   public enum ShareOutcome {
     COMMITTED,

@@ -178,7 +178,7 @@ public final class ObjectContract {
 
   /// Reads a range of a version, or of the current version if `versionId` is null.
   ///
-  /// @param dataId reads the data that this version owns instead, even if it has been deleted
+  /// @param dataId reads the data of this version instead, even if it has been deleted
   public record GetObject(
       String bucket,
       String key,
@@ -247,7 +247,7 @@ public final class ObjectContract {
       @Nullable String sourcePublicId,
       @Nullable EncryptionMode encryption) {}
 
-  /// Copies an object. A copy onto the same key shares the data of its source if it can.
+  /// Copies an object. A copy within a bucket shares the data of its source if it can.
   ///
   /// @param info the new content type, headers and metadata, or null to keep those of the source
   /// @param requestId the id for [#COPY_ABANDONED], or null if the copy cannot be abandoned

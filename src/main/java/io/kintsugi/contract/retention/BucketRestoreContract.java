@@ -139,7 +139,7 @@ public final class BucketRestoreContract {
   ///
   /// @param writtenTo the name that the bucket had when the data was written, which its key is
   ///   bound to
-  /// @param dataId the version that owns the data
+  /// @param dataId the internal id of the version
   public record PastVersion(String writtenTo, String dataId, long sizeBytes, String etag) {}
 
   /// What to restore. No prefixes and no keys mean the whole bucket.

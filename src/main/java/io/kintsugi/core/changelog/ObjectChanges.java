@@ -79,7 +79,7 @@ public final class ObjectChanges {
       @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String event,
       @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String importedId) {}
 
-  /// A version that uses the segments and part sizes of version `dataId` of the same key.
+  /// A version that uses the segments and part sizes of version `dataId` of the same bucket.
   /// `nullVersion` and `deletedVersionIds` are as in [ObjectCommitted].
   public record VersionShared(
       String bucket,

@@ -113,13 +113,15 @@ public final class ObjectVerticle extends FeatureVerticle<ObjectVerticle.Setting
         UploadReceiver.Staging.of(
             vertx, settings().spoolDirectory(), settings().stagedSegmentBytes());
     var putHandler = new PutObjectHandler(env, jobFactory, writePipeline, staging);
-    var copyHandler = new CopyObjectHandler(env, keys, readers, holds, jobFactory, writePipeline);
+    var copies = new CopySource.Services(readers, holds, limiter, new CopyTracker(env));
+    var copyHandler = new CopyObjectHandler(copies, jobFactory, writePipeline);
+    var partCopyHandler = new CopyPartHandler(copies, jobFactory, writePipeline);
     var bus = env.bus();
     bus.handle(ObjectContract.PUT_OBJECT.sameLoopFirst(), load.instrument(putHandler::putObject));
     bus.handle(ObjectContract.PUT_PART.sameLoopFirst(), load.instrument(putHandler::putPart));
     bus.handle(ObjectContract.GET_OBJECT.sameLoopFirst(), load.instrument(getHandler::getObject));
     bus.handle(ObjectContract.COPY_OBJECT, load.instrument(copyHandler::copyObject));
-    bus.handle(ObjectContract.COPY_PART, load.instrument(copyHandler::copyPart));
+    bus.handle(ObjectContract.COPY_PART, load.instrument(partCopyHandler::copyPart));
     bus.handle(ObjectContract.CREATE_DATA_KEY, request -> createDataKey(keys, request));
     bus.handle(
         ObjectContract.RESTRIPE_SEGMENT,

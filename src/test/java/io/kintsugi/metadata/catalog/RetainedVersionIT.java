@@ -70,6 +70,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -211,6 +212,48 @@ class RetainedVersionIT {
 
   private ObjectEntry current() {
     return catalog.call(CatalogContract.FIND_OBJECT, new FindObject(bucket, "k", null));
+  }
+
+  private ShareVersions copyingTo(String key, ObjectEntry source) {
+    var id = UUID.randomUUID().toString().replace("-", "");
+    var copy = new ClientCopy(id, source.info(), WritePrecondition.NONE, source.key());
+    return new ShareVersions(
+        bucket, List.of(new SharedVersion(key, source.versionId(), null, copy)), false);
+  }
+
+  private ObjectEntry find(String key) {
+    return catalog.call(CatalogContract.FIND_OBJECT, new FindObject(bucket, key, null));
+  }
+
+  @Test
+  void dataOfACopyToAnotherKeyDiesWithItsLastName() {
+    setPeriod(0);
+    var owner = put("k");
+    var source = current();
+    share(copyingTo("renamed", source));
+    assertThat(usage().bytes()).isEqualTo(200);
+    delete("k", null);
+
+    assertThat(share(copyingTo("late", source)).outcome()).isEqualTo(ShareOutcome.SOURCE_GONE);
+    var runningRead = find("renamed").lookupOf(ByteRange.ALL);
+    assertThat(catalog.call(CatalogContract.FIND_OBJECT, runningRead).segments())
+        .isEqualTo(source.segments());
+    assertThat(isLive(owner)).isTrue();
+    delete("renamed", null);
+    assertThat(isLive(owner)).isFalse();
+  }
+
+  @Test
+  void deleteThatRacesWithAFirstCopyFreesOnlyUnusedData() {
+    setPeriod(0);
+    for (int i = 0; i < 20; i++) {
+      var owner = put("k");
+      var request = copyingTo("copy" + i, current());
+      var copied = CompletableFuture.supplyAsync(() -> share(request));
+      delete("k", null);
+      boolean committed = copied.join().outcome() == ShareOutcome.COMMITTED;
+      assertThat(isLive(owner)).isEqualTo(committed);
+    }
   }
 
   @Test

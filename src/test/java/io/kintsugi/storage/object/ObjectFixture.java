@@ -37,6 +37,7 @@ import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.core.stream.StreamOffer;
 import io.kintsugi.core.stream.StreamTransport;
+import io.kintsugi.testing.FakeCatalogObjects;
 import io.kintsugi.testing.InMemoryCatalog;
 import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Context;
@@ -368,9 +369,10 @@ public final class ObjectFixture extends VerticleBase {
                         new Download(head, bytes, KintsugiException.from(cause)))));
   }
 
+  /// A copy to another key comes from another bucket, so that its data is written.
   Future<ObjectStored> copyAsync(
       String from, String to, @Nullable WritePrecondition source, @Nullable ObjectInfo info) {
-    return copyAsync(from, to, source, info, CopyOptions.NONE);
+    return copyAsync(from, to, source, info, null);
   }
 
   Future<ObjectStored> copyAsync(
@@ -378,10 +380,10 @@ public final class ObjectFixture extends VerticleBase {
       String to,
       @Nullable WritePrecondition source,
       @Nullable ObjectInfo info,
-      CopyOptions options) {
+      @Nullable EncryptionRequest encryption) {
     var request =
         new CopyObject(
-            BUCKET,
+            from.equals(to) ? BUCKET : FakeCatalogObjects.mirrorOf(BUCKET),
             from,
             null,
             source,
@@ -392,9 +394,9 @@ public final class ObjectFixture extends VerticleBase {
             to,
             Map.of(),
             List.of(),
-            options,
+            CopyOptions.NONE,
             null,
-            null,
+            encryption,
             null);
     return env().bus().request(ObjectContract.COPY_OBJECT, request);
   }
@@ -402,7 +404,7 @@ public final class ObjectFixture extends VerticleBase {
   Future<PartStored> copyPartAsync(String from, long first, long last) {
     var request =
         new CopyPart(
-            BUCKET,
+            FakeCatalogObjects.mirrorOf(BUCKET),
             from,
             null,
             null,

@@ -8,7 +8,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.checksum.ChecksumAlgorithm;
-import io.kintsugi.contract.model.object.CopyOptions;
+import io.kintsugi.contract.model.object.EncryptionRequest;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.model.shard.ErasureLayout;
@@ -208,8 +208,6 @@ class ObjectWriteFaultsTest extends ObjectTestBase {
   @Test
   @DisplayName("F6: a self-copy does not undo a concurrent overwrite")
   void selfCopyPreservesConcurrentOverwrite() throws Exception {
-    // A new checksum makes the copy rewrite the data.
-    var options = new CopyOptions(Map.of(), ChecksumAlgorithm.CRC32);
     var fresh = ObjectFixture.randomBytes(2, 700);
     fixture.put("k", ObjectFixture.randomBytes(1, 500));
     fixture.put("fresh", fresh);
@@ -220,7 +218,8 @@ class ObjectWriteFaultsTest extends ObjectTestBase {
     var info = new ObjectInfo(0, "", "image/png", Map.of(), Map.of(), Instant.EPOCH);
     var copied =
         fixture.call(() -> {
-          var copying = fixture.copyAsync("k", "k", null, info, options);
+          // Encryption makes the copy rewrite the data.
+          var copying = fixture.copyAsync("k", "k", null, info, EncryptionRequest.SSE_S3);
           return fixture
               .pollUntil(
                   () -> fixture.origins.stream().anyMatch(o -> !o.batchSizes.isEmpty()), 1500)

@@ -57,6 +57,11 @@ public final class DigestCipher {
     return "starts_with(%s, '%s')".formatted(column, PREFIX);
   }
 
+  /// Returns the cluster keys of the catalog that is calling.
+  public static KeyRing keysOfContext() {
+    return ofContext().keys();
+  }
+
   KeyRing keys() {
     var keys = ProcessKeyRings.find(keyFile);
     if (keys == null) {

@@ -137,6 +137,7 @@ public final class CatalogObjectHandlers {
               tx -> new ShareTransaction(request, dispatcher.env(), retentionCap).run(tx);
           return databases
               .general()
+              .withPlansFor(request.versions().size())
               .inTransactionAtMostOnce(transaction)
               .onSuccess(_ -> CrashPoint.SHARE_COMMITTED.hit());
         };

@@ -283,7 +283,7 @@ public final class CommitTransaction {
     var heads = ObjectRowMapper.replaceHeads(tx, replaced);
     var oldVersionUpdates =
         Future.all(
-            ObjectRowMapper.supersede(tx, superseded),
+            ObjectRowMapper.supersede(tx, superseded, deleted),
             DeadSegmentMarker.releaseVersions(tx, deleted, sequencer));
     var inserts = Future.all(segments.insert(tx), missed.insert(tx), recordRejected(tx, rejected));
     var statements = Future.all(heads, oldVersionUpdates, inserts);

@@ -101,6 +101,7 @@ public final class ObjectDeleter {
            ORDER BY v.seq DESC LIMIT 1) n ON true
       ), promoted AS (
         UPDATE version v SET noncurrent = false FROM next WHERE v.version_id = next.version_id
+           AND (SELECT lock_shared_owners(array_remove(array_agg(version_id), NULL) || $3::uuid[]) FROM next)
       ), moved AS (
         UPDATE object o SET version_id = n.version_id, size_bytes = n.size_bytes, etag = n.etag,
                created = n.created, marker = n.marker, null_version = n.null_version
@@ -384,7 +385,7 @@ public final class ObjectDeleter {
     }
     var deleted = plan.deletedVersions();
     var promoted = promote(tx, bucket, plan);
-    var superseded = ObjectRowMapper.supersede(tx, plan.supersededVersions());
+    var superseded = ObjectRowMapper.supersede(tx, plan.supersededVersions(), deleted);
     return Future.all(
             promoted,
             superseded,

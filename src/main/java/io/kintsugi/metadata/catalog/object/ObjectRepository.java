@@ -49,14 +49,16 @@ public final class ObjectRepository {
       FIND_BY_ID.replace("v.version_id = $3", ObjectRowMapper.IMPORTED_ID + " = $3")
           + unlessFound("require_version(b.bucket_id, $2, $3)");
 
-  /// Finds data until it is collected, even if its version and its bucket have been deleted.
+  /// Finds data until it is collected, even if its version and its bucket have been deleted. The
+  /// owner may have another key than the reader.
   private static final String FIND_OWNER =
       """
       SELECT b.bucket_id, b.versioning, %s FROM (SELECT) always
-        LEFT JOIN version v ON v.version_id = $2 AND v.key = $1 AND (holds_data(v) OR EXISTS (
-          SELECT FROM segment WHERE write_id = $2 AND NOT retired AND NOT restriped
+        LEFT JOIN version v ON v.version_id = $1 AND (
+          holds_data(v) OR v.deleted_seq IS NULL OR v.retained OR EXISTS (
+          SELECT FROM segment WHERE write_id = $1 AND NOT retired AND NOT restriped
           UNION ALL
-          SELECT FROM segment WHERE owner_id = $2 AND owner_id <> write_id AND NOT retired AND NOT restriped))
+          SELECT FROM segment WHERE owner_id = $1 AND owner_id <> write_id AND NOT retired AND NOT restriped))
         LEFT JOIN bucket b ON b.bucket_id = v.bucket_id
       """
           .formatted(ObjectRowMapper.VERSION_COLUMNS);
@@ -134,7 +136,7 @@ public final class ObjectRepository {
     var key = request.key();
     var dataId = request.dataId();
     if (dataId != null) {
-      return db.query(FIND_OWNER, key, SqlIds.uuid(dataId))
+      return db.query(FIND_OWNER, SqlIds.uuid(dataId))
           .compose(rows -> toEntry(request, requireVersion(rows, bucket, key, dataId), null));
     }
     if (request.versionId() == null && SqlIds.isStorable(bucket) && SqlIds.isStorable(key)) {

@@ -120,9 +120,10 @@ public final class ObjectRowMapper {
           + " soft_delete_seconds IS NOT NULL, site_write_fence(name) FROM bucket b"
           + " WHERE name = ANY($1::text[]) ORDER BY name FOR KEY SHARE OF b";
 
-  /// Marks versions as noncurrent.
+  /// Marks the versions `$1` as noncurrent, once the shared data of these and of `$2` is locked.
   private static final String SUPERSEDE =
-      "UPDATE version SET noncurrent = true WHERE version_id = ANY($1::uuid[])";
+      "UPDATE version SET noncurrent = true WHERE version_id = ANY($1::uuid[])"
+          + " AND (SELECT lock_shared_owners($1::uuid[] || $2::uuid[]))";
 
   private ObjectRowMapper() {}
 
@@ -235,10 +236,14 @@ public final class ObjectRowMapper {
         : Database.run(tx, REPLACE_HEADS, heads.values());
   }
 
-  static Future<Void> supersede(SqlClient tx, List<UUID> versions) {
+  /// Marks versions as noncurrent.
+  ///
+  /// @param deleted the versions that the transaction releases next
+  static Future<Void> supersede(SqlClient tx, List<UUID> versions, List<UUID> deleted) {
     return versions.isEmpty()
         ? Future.succeededFuture()
-        : Database.run(tx, SUPERSEDE, (Object) versions.toArray(UUID[]::new)).mapEmpty();
+        : Database.run(tx, SUPERSEDE, versions.toArray(UUID[]::new), deleted.toArray(UUID[]::new))
+            .mapEmpty();
   }
 
   /// Returns the client-visible id from a version row that includes the bucket's `versioning`

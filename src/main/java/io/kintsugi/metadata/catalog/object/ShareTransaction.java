@@ -40,25 +40,34 @@ import java.util.function.LongFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Commits versions that use the segments of earlier versions of their keys.
+/// Commits versions that use the segments of earlier versions in their bucket.
 ///
-/// It locks the bucket, the keys and the versions that own the data, and only then reads the
-/// sources. A concurrent delete or purge has thus either ended, or will find the new reference.
+/// It locks the bucket, the keys of both sides and the versions that own the data, and only then
+/// reads the sources. A concurrent delete or purge has thus either ended, or will find the new
+/// reference.
 public final class ShareTransaction {
-  /// Takes the data key from the owner. Copied from one short-lived version to the next, an old one
-  /// could escape every pass of a key retirement. A source that a concurrent copy has replaced will
-  /// do.
+  /// Includes the owners of what the new versions replace, so that all are locked in one order.
+  private static final String LOCK_OWNERS =
+      """
+      SELECT lock_data_owners($1::uuid[] || ARRAY(
+        SELECT o.version_id FROM unnest($3::text[]) u(key), LATERAL (
+          SELECT version_id FROM object
+           WHERE bucket_id = (SELECT bucket_id FROM bucket WHERE name = $2) AND key = u.key OFFSET 0) o))
+      """;
+
+  /// Also finds a source that is `gone` while its data is in use, which will do for its own key: a
+  /// concurrent copy may have replaced it.
   private static final String FIND_SOURCES =
       """
-      SELECT %s, o.version_id AS owner_id,
-             bound_headers(o.headers, o.seq, b.former_names) ->> $4::text AS data_key, (SELECT trusted_now())
+      SELECT %s, o.version_id AS owner_id, gone,
+             bound_headers(v.headers, v.seq, b.former_names) ->> $4::text AS data_key, (SELECT trusted_now())
         FROM bucket b, version v, LATERAL (
           SELECT * FROM version d
-           WHERE d.version_id = coalesce(v.data_id, v.version_id) AND holds_data(d) OFFSET 0) o
+           WHERE d.version_id = coalesce(v.data_id, v.version_id) AND holds_data(d) OFFSET 0) o, LATERAL (
+          SELECT (v.deleted_seq IS NULL OR (v.retained AND ($3 OR (v.attributes ->> 'import:kept' IS NOT NULL
+                  AND NOT is_of_former_bucket(v.bucket_id, v.created, v.committed))))) IS NOT TRUE AS gone) g
        WHERE b.name = $2 AND v.version_id = ANY($1::uuid[]) AND v.bucket_id = b.bucket_id
-         AND (v.deleted_seq IS NULL OR o.live_references > 0
-              OR (v.retained AND ($3 OR (v.attributes ->> 'import:kept' IS NOT NULL
-                  AND NOT is_of_former_bucket(v.bucket_id, v.created, v.committed)))))
+         AND (NOT gone OR o.live_references > 0)
       """
           .formatted(ObjectRowMapper.COLUMNS_WITHOUT_PARTS);
 
@@ -109,9 +118,11 @@ public final class ShareTransaction {
             .map(SqlIds::uuid)
             .toArray(UUID[]::new);
     var existing = ObjectRowMapper.lockExistingBucket(tx, request.bucket());
-    var heads = ObjectRowMapper.lockHeads(tx, keys.stream());
+    var sourceKeys = versions.stream().map(v -> new BucketKey(request.bucket(), v.keyOfSource()));
+    var heads = ObjectRowMapper.lockHeads(tx, Stream.concat(keys.stream(), sourceKeys));
     var noncurrentNulls = ObjectRowMapper.findNoncurrentNulls(tx, keys.stream());
-    var locked = Database.run(tx, "SELECT lock_data_owners($1::uuid[])", ids);
+    var names = keys.stream().map(BucketKey::key).toArray(String[]::new);
+    var locked = Database.run(tx, LOCK_OWNERS, ids, request.bucket(), names);
     var found =
         Database.run(tx, FIND_SOURCES, ids, request.bucket(), request.restore(), KEY_HEADER);
     var copies = versions.stream().flatMap(v -> Stream.ofNullable(v.copy()));
@@ -186,14 +197,17 @@ public final class ShareTransaction {
       return only(ShareOutcome.COMMITTED);
     }
     var source = sources.get(version.sourceId());
-    if (source == null || !source.getString("key").equals(key)) {
+    if (source == null
+        || !source.getString("key").equals(version.keyOfSource())
+        || (source.getBoolean("gone") && !key.equals(version.keyOfSource()))) {
       return only(ShareOutcome.SOURCE_GONE);
     }
     // A restore ignores the default retention, with which an attacker could lock the data for good.
     var info =
         copy == null
-            ? toInfo(bucket, source, null)
-            : ObjectLockDecision.withDefaultRetention(bucket, toInfo(bucket, source, copy.info()));
+            ? toInfo(bucket, key, source, null)
+            : ObjectLockDecision.withDefaultRetention(
+                bucket, toInfo(bucket, key, source, copy.info()));
     var transition = plan.transition(key);
     boolean nullVersion = transition.nullVersion();
     var id = copy == null ? plan.newVersionId() : SqlIds.uuid(copy.versionId());
@@ -222,7 +236,8 @@ public final class ShareTransaction {
             new CommitResult(SqlIds.hex(id), seq + position, info, publicId));
   }
 
-  private ObjectInfo toInfo(LockedBucket bucket, Row source, @Nullable ObjectInfo given) {
+  private ObjectInfo toInfo(
+      LockedBucket bucket, String key, Row source, @Nullable ObjectInfo given) {
     var stored = ObjectRowMapper.toObjectInfo(source);
     if (given != null) {
       CommitDecision.requireInfo(given);
@@ -231,7 +246,7 @@ public final class ShareTransaction {
     }
     var info = given == null ? stored : given;
     var headers = new HashMap<>(info.headers());
-    headers.compute(KEY_HEADER, (_, _) -> source.getString("data_key"));
+    headers.compute(KEY_HEADER, (_, offered) -> SharedDataKeys.wrapFor(request.bucket(), key, source, offered));
     return new ObjectInfo(
         stored.sizeBytes(),
         stored.etag(),
@@ -270,7 +285,8 @@ public final class ShareTransaction {
           plan.sequencer().subtractUsage(bucket.id(), freed);
           return ObjectDeleter.write(tx, bucket, plan, CrashPoint.SHARE_COMMITTING);
         })
-        .compose(seq -> ObjectRowMapper.supersede(tx, plan.supersededNewVersions()).map(seq));
+        .compose(seq ->
+            ObjectRowMapper.supersede(tx, plan.supersededNewVersions(), List.of()).map(seq));
   }
 
   /// Returns what the bucket's usage loses, because live versions now count the same data.

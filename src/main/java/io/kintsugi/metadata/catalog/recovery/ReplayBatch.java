@@ -44,7 +44,8 @@ import java.util.UUID;
 import java.util.function.Predicate;
 
 /// Consecutive changes that are replayed with a constant number of statements. They concern
-/// distinct keys, parts and sessions, so their order does not matter.
+/// distinct keys, parts and sessions, so their order does not matter: references to shared data are
+/// added before any is released.
 final class ReplayBatch {
   /// Small enough that decoding one batch overlaps with the statements of another.
   private static final int MAX_SUBJECTS = 200;
@@ -82,6 +83,7 @@ final class ReplayBatch {
   private record SessionState(long lowWatermark, boolean closed, OffsetDateTime at) {}
 
   private final Set<List<Object>> subjects = new HashSet<>();
+  private final Set<String> addedVersionIds = new HashSet<>();
   private final List<UUID> undoable = new ArrayList<>();
   private final VersionReplayer versions = new VersionReplayer();
   private final VersionDeletionReplayer deletions = new VersionDeletionReplayer();
@@ -113,8 +115,10 @@ final class ReplayBatch {
     return true;
   }
 
+  /// The owner's row must exist before a reference is added to it.
   private boolean tryAdd(Change change, VersionShared entry) {
-    return tryAddVersion(change, entry, StoredObjectMapper.fromStored(entry.info()), 0);
+    return !addedVersionIds.contains(entry.dataId())
+        && tryAddVersion(change, entry, StoredObjectMapper.fromStored(entry.info()), 0);
   }
 
   /// Does not claim the key, so that the removal which follows joins the batch.
@@ -162,6 +166,7 @@ final class ReplayBatch {
     if (!claim(entry.bucket(), entry.key())) {
       return false;
     }
+    addedVersionIds.add(entry.versionId());
     versions.add(change, entry, info, segments, List.of());
     return true;
   }

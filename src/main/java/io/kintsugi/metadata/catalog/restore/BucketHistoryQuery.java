@@ -67,11 +67,10 @@ final class BucketHistoryQuery {
 
   private static final String FIND_PAST_VERSION =
       """
-      SELECT o.version_id, v.size_bytes, v.etag, coalesce(
-               (SELECT f.value FROM jsonb_each_text(b.former_names) f WHERE f.key::bigint > o.seq
+      SELECT v.version_id, v.size_bytes, v.etag, coalesce(
+               (SELECT f.value FROM jsonb_each_text(b.former_names) f WHERE f.key::bigint > v.seq
                  ORDER BY f.key::bigint LIMIT 1), b.name, b.deleted_name) AS written_to
         FROM version v JOIN bucket b USING (bucket_id)
-        JOIN version o ON o.version_id = coalesce(v.data_id, v.version_id)
        WHERE v.version_id = $3 AND v.bucket_id = $1 AND v.key = $2 AND NOT v.marker
          AND (v.deleted_seq IS NULL OR v.retained)
       """;

@@ -36,6 +36,7 @@ public final class ObjectDataWriter implements UploadTarget {
   private final Bucket bucket;
   private final WriteMemory memory;
   private final EtagHasher etagHasher;
+  private final @Nullable String knownMd5;
   private final @Nullable EncryptingStream encryptor;
   private final List<Segment> segments = new ArrayList<>();
   private @Nullable SegmentSink segment;
@@ -63,7 +64,9 @@ public final class ObjectDataWriter implements UploadTarget {
       WriteJob job,
       Bucket bucket,
       WriteSession.Reservation reservation,
-      WriteMemory memory) {
+      WriteMemory memory,
+      @Nullable String knownMd5) {
+    this.knownMd5 = knownMd5;
     this.memory = memory;
     this.context = context;
     this.job = job;
@@ -82,7 +85,7 @@ public final class ObjectDataWriter implements UploadTarget {
                 upload == null ? 0 : upload.part(),
                 job.sizeBytes(),
                 ciphertext -> write(ciphertext, 0));
-    etagHasher = new EtagHasher(context.env(), encryptor == null);
+    etagHasher = new EtagHasher(context.env(), encryptor == null && knownMd5 == null);
   }
 
   /// Returns the S3 version id that the object will have, or null for a part or a null version.
@@ -250,7 +253,10 @@ public final class ObjectDataWriter implements UploadTarget {
   /// Writes any buffered ciphertext and returns the ETag.
   private Future<String> finishBody() {
     var stream = encryptor;
-    return stream == null ? etagHasher.finish() : stream.finish().map(_ -> stream.etag());
+    if (stream != null) {
+      return stream.finish().map(_ -> stream.etag());
+    }
+    return knownMd5 == null ? etagHasher.finish() : Future.succeededFuture(knownMd5);
   }
 
   private Future<WriteResult> sealLast(String md5, @Nullable BodyChecksum checksum) {

@@ -92,7 +92,8 @@ final class WriteAttempt {
   private Future<ObjectDataWriter.WriteResult> transfer(Bucket target) {
     long bytes = body.memoryBytes() + memoryBytes(job, target);
     memory = new WriteMemory(services.memoryLimiter(), bytes, body.caller());
-    var opened = new ObjectDataWriter(services.context(), job, target, writeId, memory);
+    var opened =
+        new ObjectDataWriter(services.context(), job, target, writeId, memory, body.knownMd5());
     writer = opened;
     return body.writeTo(opened, memory)
         .compose(_ -> opened.finish(body.checksum(), body.expectedMd5()));

@@ -51,6 +51,11 @@ public final class WritePipeline {
       return null;
     }
 
+    /// Returns the hex MD5 of the data if it need not be computed, because the data is verified.
+    default @Nullable String knownMd5() {
+      return null;
+    }
+
     boolean isCallerWaiting();
 
     /// Returns whose turn the write takes when it has to wait for memory.
@@ -74,6 +79,19 @@ public final class WritePipeline {
     return write(job, body, (result, id) -> committer.commitPart(job, body, result, id));
   }
 
+  /// Returns whether an object of this size is stored in packs.
+  public boolean isPacked(long storedBytes) {
+    return storedBytes <= services.context().config().maxPackedBytes();
+  }
+
+  /// Returns the S3 version id that a new version will have, or null for a null version.
+  public Future<@Nullable String> publicIdOf(String bucket, String versionId) {
+    return services
+        .buckets()
+        .get(bucket)
+        .map(found -> "Enabled".equals(found.versioning()) ? versionId : null);
+  }
+
   /// Commits a version that shares the data of another, and writes nothing to the origins.
   public Future<ShareResults> share(ShareVersions request, BooleanSupplier waiting) {
     return databaseSpace.ifRoom(
@@ -87,7 +105,7 @@ public final class WritePipeline {
             .compose(
                 session -> new WriteAttempt(services, job, body, session.reserve()).run(commit));
     var context = services.context();
-    if (job.storedBytes() <= context.config().maxPackedBytes()) {
+    if (isPacked(job.storedBytes())) {
       context.packBatcher().onWriteStarted();
       result.onComplete(_ -> context.packBatcher().onWriteFinished());
     }
