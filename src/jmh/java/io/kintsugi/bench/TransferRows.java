@@ -47,6 +47,8 @@ final class TransferRows {
               TransferRows::getLarge),
           row("copy-256m", 1, 256 * MIB, "one CopyObject of {size}", TransferRows::copy)
               .as(Goal.COPY),
+          row("copy-1g", 1, 1024 * MIB, "one CopyObject of {size}", TransferRows::copy)
+              .as(Goal.COPY),
           row("part-copy", 1, 256 * MIB, "boto3's copy of {size}, in parts", TransferRows::partCopy)
               .as(Goal.COPY),
           row(

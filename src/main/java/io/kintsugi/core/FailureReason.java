@@ -58,6 +58,7 @@ public enum FailureReason {
   KEY_BUSY,
   LOWERS_PROTECTION,
   RETENTION_TOO_LONG,
+  UNWRITTEN_PART,
 
   // Users.
   NAME_RESERVED,

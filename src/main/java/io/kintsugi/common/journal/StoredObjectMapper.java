@@ -3,6 +3,7 @@ package io.kintsugi.common.journal;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.ReferencePart;
 import io.kintsugi.contract.model.checksum.BodyChecksum;
 import io.kintsugi.contract.model.checksum.ChecksumAlgorithm;
 import io.kintsugi.contract.model.checksum.ObjectChecksum;
@@ -14,6 +15,7 @@ import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.changelog.ObjectChanges.PartChecksum;
 import io.kintsugi.core.changelog.ObjectChanges.PartCommitted;
+import io.kintsugi.core.changelog.ObjectChanges.PartSource;
 import io.kintsugi.core.changelog.ObjectChanges.StoredChecksum;
 import io.kintsugi.core.changelog.ShardChanges.LocationsMoved;
 import io.kintsugi.core.changelog.ShardChanges.MovedShard;
@@ -114,7 +116,6 @@ public final class StoredObjectMapper {
   }
 
   public static PartCommitted toStored(CommitPart part) {
-    var body = part.checksum();
     return new PartCommitted(
         part.sessionId(),
         part.bucket(),
@@ -124,11 +125,30 @@ public final class StoredObjectMapper {
         part.sizeBytes(),
         part.etag(),
         toStored(part.segments()),
-        body == null
-            ? null
-            : new PartChecksum(
-                new StoredChecksum(body.checksum().algorithm().name(), body.checksum().value()),
-                body.lengthBytes()));
+        toPartChecksum(part.checksum()),
+        null);
+  }
+
+  public static PartCommitted toStored(ReferencePart part, PartSource source) {
+    return new PartCommitted(
+        "",
+        part.upload().bucket(),
+        part.upload().key(),
+        part.upload().uploadId(),
+        part.number(),
+        part.sizeBytes(),
+        part.etag(),
+        List.of(),
+        toPartChecksum(part.checksum()),
+        source);
+  }
+
+  private static @Nullable PartChecksum toPartChecksum(@Nullable BodyChecksum body) {
+    return body == null
+        ? null
+        : new PartChecksum(
+            new StoredChecksum(body.checksum().algorithm().name(), body.checksum().value()),
+            body.lengthBytes());
   }
 
   public static @Nullable BodyChecksum fromStored(@Nullable PartChecksum body) {

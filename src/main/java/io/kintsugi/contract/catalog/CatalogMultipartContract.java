@@ -33,6 +33,21 @@ public final class CatalogMultipartContract {
 
   public static final RpcMethod<CommitPart, Part> COMMIT_PART =
       new RpcMethod<>("catalog.call.commit-part.v1", CommitPart.class, Part.class);
+
+  /// Commits a part that refers to a range of a live version in its bucket, and keeps that data.
+  public static final RpcMethod<ReferencePart, Part> REFERENCE_PART =
+      new RpcMethod<>("catalog.call.reference-part.v1", ReferencePart.class, Part.class);
+
+  /// Finds the digests of a range of a version, which are known if it is one of its parts.
+  public static final RpcMethod<FindPartDigests, PartDigests> FIND_PART_DIGESTS =
+      new RpcMethod<>(
+          "catalog.call.find-part-digests.v1", FindPartDigests.class, PartDigests.class);
+
+  /// Lists those parts of an upload that refer to the data of a version.
+  public static final RpcMethod<ListParts, PartReferences> LIST_PART_REFERENCES =
+      new RpcMethod<>(
+          "catalog.call.list-part-references.v1", ListParts.class, PartReferences.class);
+
   public static final RpcMethod<ListParts, PartPage> LIST_PARTS =
       new RpcMethod<>("catalog.call.list-parts.v1", ListParts.class, PartPage.class);
   public static final RpcMethod<ListUploads, UploadPage> LIST_UPLOADS =
@@ -77,6 +92,8 @@ public final class CatalogMultipartContract {
   ///
   /// @param number 1 to 10,000
   /// @param etag the MD5 of the part in hex
+  /// @param replacedId the part that it must replace, or else it fails with CONFLICT (`what=part`);
+  ///   null for any or none
   public record CommitPart(
       String sessionId,
       String bucket,
@@ -86,9 +103,61 @@ public final class CatalogMultipartContract {
       long sizeBytes,
       String etag,
       List<Segment> segments,
-      @Nullable BodyChecksum checksum) {
+      @Nullable BodyChecksum checksum,
+      @Nullable String replacedId) {
     public CommitPart {
       segments = List.copyOf(segments);
+    }
+
+    public CommitPart(
+        String sessionId,
+        String bucket,
+        String key,
+        String uploadId,
+        int number,
+        long sizeBytes,
+        String etag,
+        List<Segment> segments,
+        @Nullable BodyChecksum checksum) {
+      this(sessionId, bucket, key, uploadId, number, sizeBytes, etag, segments, checksum, null);
+    }
+  }
+
+  /// Replaces any part with the same number. Idempotent by `partId`. Fails with PRECONDITION_FAILED
+  /// (`what=source`) if the source has been deleted. The source and the upload must both be
+  /// unencrypted, or both use SSE-S3.
+  ///
+  /// @param sourceId the internal id of the version
+  public record ReferencePart(
+      FindUpload upload,
+      int number,
+      String partId,
+      String sourceKey,
+      String sourceId,
+      long offset,
+      long sizeBytes,
+      String etag,
+      @Nullable BodyChecksum checksum) {}
+
+  public record FindPartDigests(String versionId, long offset, long sizeBytes) {}
+
+  /// The digests of a range. Each is null if it is not known.
+  public record PartDigests(@Nullable String etag, @Nullable BodyChecksum checksum) {}
+
+  /// A part whose content is a range of the data that version `dataId` owns.
+  ///
+  /// @param dataKey the key of that data, wrapped for the upload's key; null unless it is encrypted
+  public record PartReference(
+      int number,
+      String partId,
+      String dataId,
+      long offset,
+      long sizeBytes,
+      @Nullable String dataKey) {}
+
+  public record PartReferences(List<PartReference> parts) {
+    public PartReferences {
+      parts = List.copyOf(parts);
     }
   }
 
@@ -131,7 +200,9 @@ public final class CatalogMultipartContract {
   /// Completes an upload. Idempotent for the same upload id and parts. Fails with
   /// PRECONDITION_FAILED, or with INVALID_REQUEST where `what` is `invalid-part`,
   /// `invalid-part-order`, `size`, `checksum-mismatch` or `entity-too-small` (a part other than the
-  /// last is under 5 MiB). The upload stays open after a failure.
+  /// last is under 5 MiB). The upload stays open after a failure. A valid request fails with
+  /// CONFLICT (`what=unwritten-part`) if it lists references that are not one whole source in order.
+  /// Once the first part is written, its detail `version` is the S3 version id to come, if any.
   ///
   /// @param sizeBytes the expected total size, or null if the client sent none
   /// @param checksum the expected checksum of the object, or null

@@ -1,5 +1,6 @@
 package io.kintsugi.contract.object;
 
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.bucket.BucketEventType;
 import io.kintsugi.contract.model.checksum.ObjectChecksum;
 import io.kintsugi.contract.model.object.ByteRange;
@@ -78,6 +79,14 @@ public final class ObjectContract {
           "object.call.copy-object.v1", CopyObject.class, ObjectStored.class, 3_600_000);
   public static final RpcMethod<CopyPart, PartStored> COPY_PART =
       new RpcMethod<>("object.call.copy-part.v1", CopyPart.class, PartStored.class, 3_600_000);
+
+  /// Gives the listed parts that refer to the data of a version segments of their own.
+  public static final RpcMethod<WriteReferencedParts, EmptyResponse> WRITE_REFERENCED_PARTS =
+      new RpcMethod<>(
+          "object.call.write-referenced-parts.v1",
+          WriteReferencedParts.class,
+          EmptyResponse.class,
+          3_600_000);
 
   /// Generates the data key of a multipart upload and returns it in wrapped form.
   public static final RpcMethod<CreateDataKey, WrappedDataKey> CREATE_DATA_KEY =
@@ -302,6 +311,14 @@ public final class ObjectContract {
       @Nullable CustomerKey sourceCustomerKey,
       @Nullable CustomerKey customerKey,
       @Nullable String caller) {}
+
+  /// Selects parts of an upload by their numbers.
+  public record WriteReferencedParts(
+      String bucket, String key, String uploadId, List<Integer> numbers, @Nullable String caller) {
+    public WriteReferencedParts {
+      numbers = List.copyOf(numbers);
+    }
+  }
 
   /// The load of one verticle instance since its previous report. An idle instance sends none.
   ///

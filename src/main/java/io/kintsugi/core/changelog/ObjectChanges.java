@@ -81,6 +81,8 @@ public final class ObjectChanges {
 
   /// A version that uses the segments and part sizes of version `dataId` of the same bucket.
   /// `nullVersion` and `deletedVersionIds` are as in [ObjectCommitted].
+  ///
+  /// @param layoutId the completed upload's version whose part sizes it has instead, or null
   public record VersionShared(
       String bucket,
       String key,
@@ -88,7 +90,8 @@ public final class ObjectChanges {
       String dataId,
       StoredObjectInfo info,
       boolean nullVersion,
-      List<String> deletedVersionIds)
+      List<String> deletedVersionIds,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String layoutId)
       implements VersionAdded {}
 
   /// A live version whose removal will retain it for at least seven days, even without soft delete.
@@ -115,6 +118,8 @@ public final class ObjectChanges {
       String uploadId, String bucket, String key, StoredObjectInfo info, Instant created) {}
 
   /// A part, which replaces any with the same number. Its id is the write id of its first segment.
+  ///
+  /// @param source null unless it refers to another version's data, and has no session or segments
   public record PartCommitted(
       String sessionId,
       String bucket,
@@ -124,13 +129,19 @@ public final class ObjectChanges {
       long sizeBytes,
       String etag,
       List<StoredSegment> segments,
-      @Nullable PartChecksum checksum) {}
+      @Nullable PartChecksum checksum,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable PartSource source) {}
+
+  /// The range of the plaintext of version `dataId` that is the content of a part.
+  public record PartSource(String partId, String dataId, long offset) {}
 
   public record PartChecksum(StoredChecksum checksum, long lengthBytes) {}
 
   public record StoredChecksum(String algorithm, String value) {}
 
   /// A completed upload. `nullVersion` and `deletedVersionIds` are as in [ObjectCommitted].
+  ///
+  /// @param dataId the version whose whole data the parts refer to; null if they have their own
   public record UploadCompleted(
       String bucket,
       String key,
@@ -139,7 +150,8 @@ public final class ObjectChanges {
       StoredObjectInfo info,
       List<CompletedPart> parts,
       boolean nullVersion,
-      List<String> deletedVersionIds)
+      List<String> deletedVersionIds,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String dataId)
       implements VersionAdded {
     public record CompletedPart(int number, String partId) {}
   }

@@ -52,6 +52,10 @@ public enum CrashPoint {
   PART_COMMITTING,
   /// After a part commits, before journaling and the response.
   PART_COMMITTED,
+  /// Before a part that refers to the data of its source commits.
+  REFERENCE_COMMITTING,
+  /// After a part that refers to the data of its source commits, before journaling and the response.
+  REFERENCE_COMMITTED,
   /// Before a multipart completion commits.
   UPLOAD_COMMITTING,
   /// After a multipart completion commits, before journaling and the response.

@@ -158,7 +158,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     var keepAlive = new KeepAliveResponse(env, Duration.ofMillis(settings.keepAliveMillis()));
     copyHandlers = new CopyHandlers(env, keepAlive);
     deleteHandlers = new DeleteHandlers(env);
-    multipartHandlers = new MultipartHandlers(env);
+    multipartHandlers = new MultipartHandlers(env, keepAlive);
     var treeWriteHandlers = new TreeWriteHandlers(env, putHandlers);
     treeCopyHandlers = new TreeCopyHandlers(env, treeBuckets, treeWriteHandlers, keepAlive);
     treeHandlers =

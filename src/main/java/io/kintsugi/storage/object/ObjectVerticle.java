@@ -122,6 +122,9 @@ public final class ObjectVerticle extends FeatureVerticle<ObjectVerticle.Setting
     bus.handle(ObjectContract.GET_OBJECT.sameLoopFirst(), load.instrument(getHandler::getObject));
     bus.handle(ObjectContract.COPY_OBJECT, load.instrument(copyHandler::copyObject));
     bus.handle(ObjectContract.COPY_PART, load.instrument(partCopyHandler::copyPart));
+    bus.handle(
+        ObjectContract.WRITE_REFERENCED_PARTS,
+        load.instrument(new ReferencedPartWriter(copies, jobFactory, writePipeline)::writeParts));
     bus.handle(ObjectContract.CREATE_DATA_KEY, request -> createDataKey(keys, request));
     bus.handle(
         ObjectContract.RESTRIPE_SEGMENT,

@@ -211,9 +211,11 @@ final class JournalApplier {
           index.setUpload(decode(change, ObjectChanges.UploadAborted.class).uploadId(), false);
       case PART_COMMITTED -> {
         var body = decode(change, ObjectChanges.PartCommitted.class);
-        var partId = WriteId.parse(body.segments().getFirst().writeId());
-        addSegments(partId, body.segments());
-        index.addPart(body.uploadId(), partId);
+        if (body.source() == null) {
+          var partId = WriteId.parse(body.segments().getFirst().writeId());
+          addSegments(partId, body.segments());
+          index.addPart(body.uploadId(), partId);
+        }
       }
       case WRITES_REJECTED ->
           decode(change, ObjectChanges.WritesRejected.class)
@@ -292,7 +294,10 @@ final class JournalApplier {
   }
 
   private void complete(StoredChange change, ObjectChanges.UploadCompleted body) {
-    var partIds = body.parts().stream().map(part -> WriteId.parse(part.partId())).toList();
+    var partIds =
+        body.dataId() == null
+            ? body.parts().stream().map(part -> WriteId.parse(part.partId())).toList()
+            : index.ownersOf(WriteId.parse(body.dataId()));
     index.setUpload(body.uploadId(), false);
     if (skips(body.bucket())) {
       return;

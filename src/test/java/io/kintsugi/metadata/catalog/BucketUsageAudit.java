@@ -45,9 +45,13 @@ public final class BucketUsageAudit {
   public static final String RETAINED_MISMATCHES =
       """
       WITH used AS (
-        SELECT coalesce(data_id, version_id) AS id, bucket_id, size_bytes,
-               count(*) FILTER (WHERE deleted_seq IS NULL) AS lives, count(deleted_seq) AS kept
-          FROM version WHERE deleted_seq IS NULL OR version_id IN (SELECT version_id FROM retained_version)
+        SELECT id, bucket_id, size_bytes, sum(live) AS lives, sum(kept) AS kept, sum(part) AS parts
+          FROM (SELECT coalesce(data_id, version_id), bucket_id, size_bytes,
+                       (deleted_seq IS NULL)::int, (deleted_seq IS NOT NULL)::int, 0 FROM version
+                 WHERE deleted_seq IS NULL OR version_id IN (SELECT version_id FROM retained_version)
+                UNION ALL SELECT version_id, bucket_id, v.size_bytes, 0, 0, 1
+                  FROM part p JOIN version v ON version_id = p.data_id
+               ) item(id, bucket_id, size_bytes, live, kept, part)
          GROUP BY 1, 2, 3)
       SELECT format('bucket %s lacks %s retained versions and %s bytes', bucket_id, sum(kept), sum(bytes))
         FROM (SELECT bucket_id, kept, size_bytes * (lives = 0)::int AS bytes FROM used
@@ -55,7 +59,7 @@ public final class BucketUsageAudit {
        GROUP BY bucket_id HAVING sum(kept) <> 0 OR sum(bytes) <> 0
       UNION ALL
       SELECT format('bucket %s lacks %s shared retained versions', bucket_id, sum(shared))
-        FROM (SELECT bucket_id, kept - (lives = 0)::int AS shared FROM used
+        FROM (SELECT bucket_id, kept - (lives = 0 AND kept > 0)::int AS shared FROM used
               UNION ALL SELECT bucket_id, -shared_retained FROM bucket_usage) item
        GROUP BY bucket_id HAVING sum(shared) <> 0
       UNION ALL
@@ -64,6 +68,7 @@ public final class BucketUsageAudit {
         LEFT JOIN (SELECT DISTINCT owner_id FROM segment WHERE live) s ON owner_id = version_id
        WHERE version_id IS NULL OR (id IS NOT NULL AND NOT marker) <> (owner_id IS NOT NULL)
           OR live_references <> coalesce(lives, 0) OR retained_references <> coalesce(kept, 0)
+          OR coalesce(part_references, 0) <> coalesce(parts, 0)
       """;
 
   private BucketUsageAudit() {}

@@ -7,7 +7,6 @@ import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
 import io.kintsugi.contract.catalog.FenceCode;
-import io.kintsugi.contract.model.checksum.ChecksumAlgorithm;
 import io.kintsugi.contract.model.object.EncryptionRequest;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.WritePrecondition;

@@ -166,7 +166,8 @@ final class JournalGenerator {
               write.etag(),
               List.of(segment(write)),
               new PartChecksum(
-                  new StoredChecksum("CRC64NVME", write.partChecksum()), write.sizeBytes()));
+                  new StoredChecksum("CRC64NVME", write.partChecksum()), write.sizeBytes()),
+                  null);
       case UPLOAD_COMPLETED ->
           new UploadCompleted(
               write.bucket,
@@ -179,7 +180,8 @@ final class JournalGenerator {
                       new UploadCompleted.CompletedPart(number, write.part(number).id().toString()))
                   .toList(),
               write.isNullVersion(),
-              List.of());
+              List.of(),
+              null);
       default -> throw new IllegalArgumentException("Cannot generate " + write.kind);
     };
   }

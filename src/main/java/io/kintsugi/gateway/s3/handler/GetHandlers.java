@@ -118,16 +118,19 @@ public final class GetHandlers {
 
   private Future<List<BodyChecksum>> findPartChecksums(
       CatalogContract.ObjectHead object, int skip, int max) {
-    if (max == 0
-        || skip >= object.partSizes().size()
-        || ObjectChecksum.fromHeaders(object.info().headers()) == null) {
+    var whole = ObjectChecksum.fromHeaders(object.info().headers());
+    if (max == 0 || skip >= object.partSizes().size() || whole == null) {
       return Future.succeededFuture(List.of());
     }
     return env.bus()
         .request(
             CatalogMultipartContract.LIST_PART_CHECKSUMS,
             new CatalogMultipartContract.ListPartChecksums(object.versionId(), skip, max))
-        .map(CatalogMultipartContract.PartChecksums::checksums);
+        // A copy can have a checksum of another algorithm than the parts of its source.
+        .map(page ->
+            page.checksums().stream()
+                .filter(part -> part.checksum().algorithm() == whole.algorithm())
+                .toList());
   }
 
   /// Returns the response headers for a read of one part of a multipart object, otherwise none.

@@ -1,15 +1,18 @@
 package io.kintsugi.gateway.s3.handler;
 
 import io.kintsugi.common.authorization.BucketAccessRules;
+import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.model.checksum.ObjectChecksum;
 import io.kintsugi.contract.model.object.ChecksumScheme;
+import io.kintsugi.contract.model.object.EncryptionMode;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.UploadCondition;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.s3.auth.PayloadSigningMode;
 import io.kintsugi.gateway.s3.http.BufferedRequestBody;
+import io.kintsugi.gateway.s3.http.KeepAliveResponse;
 import io.kintsugi.gateway.s3.http.S3RequestContext;
 import io.kintsugi.gateway.s3.protocol.ChecksumHeaders;
 import io.kintsugi.gateway.s3.protocol.DeletePreconditions;
@@ -22,9 +25,12 @@ import io.kintsugi.gateway.s3.protocol.S3Operation;
 import io.kintsugi.gateway.s3.protocol.XmlRequestParser;
 import io.kintsugi.gateway.s3.protocol.XmlWriter;
 import io.kintsugi.gateway.web.NewObjectEncryption;
+import io.kintsugi.gateway.web.UploadCompletion;
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import java.time.Instant;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /// Handles creating, completing, aborting and listing multipart uploads. [PutHandlers] receives the
@@ -37,8 +43,10 @@ public final class MultipartHandlers {
   private static final String MAX_KEY_SUFFIX = Character.toString(Character.MAX_CODE_POINT);
 
   private final RuntimeEnvironment env;
+  private final KeepAliveResponse keepAlive;
 
-  public MultipartHandlers(RuntimeEnvironment env) {
+  public MultipartHandlers(RuntimeEnvironment env, KeepAliveResponse keepAlive) {
+    this.keepAlive = keepAlive;
     this.env = env;
   }
 
@@ -75,29 +83,47 @@ public final class MultipartHandlers {
             .put("UploadId", upload.uploadId()));
   }
 
-  /// A completion is one transaction and moves no data. It sends no early 200, which could not name
-  /// the new version.
+  /// A completion is one transaction and moves no data, unless copied parts must be written. Only
+  /// then does it send an early 200, which names the new version if its first part is written.
   public Future<Void> complete(S3RequestContext context, S3Operation.CompleteUpload complete) {
+    var exchange = context.exchange();
     return readCompletion(context, complete, ReadPreconditions.parseWriteCondition(context.head()))
         .compose(request -> {
+          var encryption = verifyCustomerKey(context, complete);
+          var versionId = new AtomicReference<@Nullable String>();
+          Runnable addEarlyHeaders =
+              () -> {
+                PutHandlers.addVersionHeader(exchange, versionId.get());
+                RequestEncryption.addResponseHeaders(context, encryption.result());
+              };
+          var slow = Promise.<Runnable>promise();
+          var completion =
+              new UploadCompletion(
+                  env,
+                  context.caller(),
+                  publicId -> {
+                    versionId.set(publicId);
+                    slow.tryComplete(addEarlyHeaders);
+                  },
+                  () -> !exchange.isDisconnected());
           var response =
-              verifyCustomerKey(context, complete)
-                  .compose(
-                      _ -> env.bus().request(CatalogMultipartContract.COMPLETE_UPLOAD, request))
+              encryption
+                  .compose(_ -> completion.complete(request))
                   .map(committed -> {
                     VersionStateHeaders.addExpiration(context, complete.key(), committed.info());
-                    PutHandlers.addVersionHeader(context.exchange(), committed.publicId());
+                    PutHandlers.addVersionHeader(exchange, committed.publicId());
                     var info = committed.info();
                     RequestEncryption.addResponseHeaders(context, info);
                     return completeResult(
                         context, complete, info.etag(), ObjectChecksum.fromHeaders(info.headers()));
                   });
-          return response.onSuccess(xml -> context.exchange().respond(200, xml)).mapEmpty();
+          return keepAlive.respond(exchange, response, slow.future());
         });
   }
 
   /// The catalog decides about an upload that is not open, because a completion can be repeated.
-  private Future<Void> verifyCustomerKey(
+  /// Returns how an open one is encrypted.
+  private Future<@Nullable EncryptionMode> verifyCustomerKey(
       S3RequestContext context, S3Operation.CompleteUpload complete) {
     var find =
         new CatalogMultipartContract.FindUpload(
@@ -107,7 +133,7 @@ public final class MultipartHandlers {
         .compose(
             upload -> {
               RequestEncryption.verifyUploadKey(context, complete.bucket(), upload);
-              return Future.succeededFuture();
+              return Future.succeededFuture(EncryptionMetadata.mode(upload.info().headers()));
             },
             cause ->
                 S3GatewayException.from(cause).code() == S3ErrorCode.NO_SUCH_UPLOAD

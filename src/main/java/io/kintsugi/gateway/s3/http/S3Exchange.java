@@ -296,7 +296,7 @@ public final class S3Exchange {
     response().writeContinue();
   }
 
-  boolean isDisconnected() {
+  public boolean isDisconnected() {
     return disconnected;
   }
 

@@ -44,7 +44,7 @@ public final class LostRowCheck {
 
   private static final String COMPLETED_UPLOAD =
       "SELECT require_upload(upload_id) FROM expected_upload WHERE version_id ="
-          + " (SELECT coalesce(data_id, version_id) FROM version WHERE version_id = $1)";
+          + " (SELECT coalesce(layout_id, data_id, version_id) FROM version WHERE version_id = $1)";
 
   /// Each deleted version can make one more of the older ones current.
   private static final String DELETED_VERSIONS =

@@ -41,6 +41,7 @@ final class TombstonePurger {
       "DELETE FROM upload WHERE version_id = ANY($1::uuid[]) AND state = 'completed'";
 
   /// Delete markers and versions that share data have no shards whose deletion an origin confirms.
+  /// An upload that was completed to such a version goes with the last one that has its parts.
   private static final String DROP_MARKERS =
       """
       WITH due AS MATERIALIZED (
@@ -49,6 +50,12 @@ final class TombstonePurger {
       ), dropped AS (
         DELETE FROM version WHERE version_id = ANY(ARRAY(SELECT version_id FROM due))
            AND deleted_seq IS NOT NULL AND NOT retained
+        RETURNING version_id, data_id, layout_id
+      ), layouts AS (
+        DELETE FROM upload WHERE state = 'completed' AND version_id = ANY(ARRAY(
+          SELECT layout_id FROM dropped d WHERE layout_id IS NOT NULL AND NOT EXISTS (
+            SELECT FROM version v WHERE v.data_id = d.data_id AND v.layout_id = d.layout_id
+               AND v.version_id NOT IN (SELECT version_id FROM dropped))))
       )
       DELETE FROM version_tombstone WHERE ctid = ANY(ARRAY(SELECT address FROM due))
       """;

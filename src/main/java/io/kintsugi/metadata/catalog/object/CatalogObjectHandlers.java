@@ -11,6 +11,7 @@ import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.ReferencePart;
 import io.kintsugi.contract.catalog.CatalogRetainedContract;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareResults;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
@@ -217,6 +218,17 @@ public final class CatalogObjectHandlers {
               part.uploadId(),
               partQueues.submit(Integer.toString(queue), () -> uploads.commitPart(part)));
         });
+    var references = new PartReferenceRepository(databases.general());
+    dispatcher.handleLogged(
+        CatalogMultipartContract.REFERENCE_PART,
+        dispatcher
+            .metadataRate()
+            .byBucket(
+                (ReferencePart part) -> part.upload().bucket(),
+                part -> lostRows.checkUpload(part.upload().uploadId(), references.commit(part))));
+    dispatcher.handle(
+        CatalogMultipartContract.FIND_PART_DIGESTS, CHECK_FENCE, references::findDigests);
+    dispatcher.handle(CatalogMultipartContract.LIST_PART_REFERENCES, CHECK_FENCE, references::list);
     dispatcher.handleLogged(
         CatalogMultipartContract.CREATE_UPLOAD,
         dispatcher.metadataRate().byBucket(CreateUpload::bucket, uploads::create));

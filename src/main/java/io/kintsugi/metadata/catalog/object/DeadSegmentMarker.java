@@ -25,7 +25,32 @@ final class DeadSegmentMarker {
         FROM released GROUP BY bucket
       """;
 
+  private static final String RELEASE_PART_DATA =
+      """
+      WITH dead AS MATERIALIZED (SELECT * FROM release_part_data($1::uuid[]))
+      SELECT bucket, sum(bytes)::bigint, ARRAY(
+        SELECT mark_segments_dead(array_agg(owner), NULL, now()) FROM dead)
+        FROM dead GROUP BY bucket
+      """;
+
   private DeadSegmentMarker() {}
+
+  /// Takes the references of deleted parts. An owner is listed once for each of them.
+  static Future<Void> releasePartData(
+      SqlConnection tx, List<UUID> owners, ChangeSequencer sequencer) {
+    if (owners.isEmpty()) {
+      return Future.succeededFuture();
+    }
+    return Database.run(tx, RELEASE_PART_DATA, (Object) owners.toArray(UUID[]::new))
+        .compose(rows -> {
+          List<Long> closedTasks = List.of();
+          for (var row : rows) {
+            sequencer.subtractUsage(row.getInteger(0), BucketUsage.ofRetained(0, row.getLong(1)));
+            closedTasks = List.of(row.getArrayOfLongs(2));
+          }
+          return HealRequestCompleter.completeRequests(tx, closedTasks);
+        });
+  }
 
   /// A part has no readers, so it needs no grace period.
   static Future<Void> releaseParts(SqlConnection tx, List<UUID> parts) {

@@ -4,7 +4,8 @@ package io.kintsugi.metadata.catalog.object;
 public final class LaterChangeSql {
   /// Checks whether bucket `$1` was created or key `$2` was changed after `$3`. Restriping a
   /// segment does not count as a change. Nor does a time in the future: it dates from when the
-  /// clock was ahead, unless `$3` is in the future too, because the clock is now behind.
+  /// clock was ahead, unless `$3` is in the future too, because the clock is now behind. Nor
+  /// does the end of shared data, which the delete of another key may have caused.
   ///
   /// @param deleted the condition that selects the deleted versions of the key
   public static String of(String deleted) {
@@ -24,7 +25,7 @@ public final class LaterChangeSql {
       ) s ON true
      WHERE (v.created <@ times
          OR (SELECT deleted_at FROM retained_version WHERE version_id = v.version_id) <@ times
-         OR (s.deleted_at <@ times AND NOT s.restriped)
+         OR (s.deleted_at <@ times AND NOT s.restriped AND v.live_references IS NULL)
          OR (s.created <@ times AND NOT EXISTS (
               SELECT FROM segment r
                WHERE r.restriped AND r.ordinal = s.ordinal AND r.deleted_at <= s.created

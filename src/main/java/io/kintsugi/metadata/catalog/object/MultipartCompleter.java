@@ -46,11 +46,11 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Completes a multipart upload in one transaction by reassigning the segments of its parts to the
-/// new version. No data is copied.
+/// new version, or as a [SharedCompletion]. No data is copied.
 public final class MultipartCompleter {
   private static final String PARTS =
-      "SELECT number, part_id, size_bytes, etag, segments, checksum FROM part"
-          + " WHERE upload_id = $1 AND number = ANY($2::int[])";
+      "SELECT number, part_id, size_bytes, etag, segments, checksum, data_id,"
+          + " coalesce(data_offset, 0) AS data_offset FROM part WHERE upload_id = $1 AND number = ANY($2::int[])";
 
   /// Marks upload `$1` as completed with version `$2`, part list `$3` and part checksums `$4`.
   private static final String MARK_COMPLETED =
@@ -200,7 +200,9 @@ public final class MultipartCompleter {
               row.getLong("size_bytes"),
               DigestColumns.reveal(row.getString("etag")),
               row.getInteger("segments"),
-              BodyChecksum.decode(DigestColumns.revealOrNull(row.getString("checksum"))));
+              BodyChecksum.decode(DigestColumns.revealOrNull(row.getString("checksum"))),
+              row.getUUID("data_id"),
+              row.getLong("data_offset"));
       storedParts.put(part.number(), part);
     }
     return storedParts;
@@ -225,8 +227,32 @@ public final class MultipartCompleter {
           var info = toObjectInfo(locked, etag);
           var condition = UploadCondition.OBJECT.combine(attributes, request.condition());
           var transition = plan.admit(request.key(), info, condition);
-          return write(tx, locked, plan, transition, toNewVersion(locked, transition, info));
+          var id = locked.parts().getFirst().partId();
+          var publicId = locked.bucket().versioning().publicId(id, transition.nullVersion());
+          var owner = SharedCompletion.ownerOf(locked.parts(), publicId);
+          return owner == null
+              ? write(tx, locked, plan, transition, toNewVersion(locked, transition, info), null)
+              : SharedCompletion.lockAndDescribe(tx, owner, key, info, transition.deleted())
+                  .map(shared -> toNewVersion(locked, transition, shared))
+                  .compose(version -> writeShared(tx, locked, plan, transition, version, owner));
         });
+  }
+
+  /// Adds the version's reference before those of the parts are released.
+  private static Future<Logged<CommitResult>> writeShared(
+      SqlConnection tx,
+      LockedUpload locked,
+      DeletePlan plan,
+      VersioningMode.VersionTransition transition,
+      ChangeSequencer.NewVersion version,
+      UUID owner) {
+    return ShareTransaction.addReferences(tx, List.of(owner))
+        .compose(freed -> {
+          plan.sequencer().subtractUsage(version.bucketId(), freed);
+          return write(tx, locked, plan, transition, version, owner);
+        })
+        .compose(result ->
+            SharedCompletion.saveLayout(tx, version.versionId(), version.partSizes()).map(result));
   }
 
   private ObjectInfo toObjectInfo(LockedUpload locked, String etag) {
@@ -270,13 +296,14 @@ public final class MultipartCompleter {
       LockedUpload locked,
       DeletePlan plan,
       VersioningMode.VersionTransition transition,
-      ChangeSequencer.NewVersion newVersion) {
+      ChangeSequencer.NewVersion newVersion,
+      @Nullable UUID dataId) {
     var parts = locked.parts();
     var versionId = newVersion.versionId();
     var partPositions = partPositions(parts, newVersion.info());
     var sequencer = plan.sequencer();
-    logCompletion(sequencer, locked, transition, newVersion);
-    plan.addHead(newVersion, null, transition);
+    logCompletion(sequencer, locked, transition, newVersion, dataId);
+    plan.addHead(newVersion, dataId, transition);
     var reassigned = Database.run(tx, REASSIGN_SEGMENTS, partPositions.values(versionId));
     var removed = MultipartUploadRepository.removeParts(tx, sequencer, locked.uploadId());
     var marked =
@@ -341,7 +368,8 @@ public final class MultipartCompleter {
       ChangeSequencer sequencer,
       LockedUpload locked,
       VersioningMode.VersionTransition transition,
-      ChangeSequencer.NewVersion newVersion) {
+      ChangeSequencer.NewVersion newVersion,
+      @Nullable UUID dataId) {
     var request = locked.request();
     sequencer.addChange(
         ChangeKind.UPLOAD_COMPLETED,
@@ -356,7 +384,8 @@ public final class MultipartCompleter {
                     new UploadCompleted.CompletedPart(part.number(), SqlIds.hex(part.partId())))
                 .toList(),
             transition.nullVersion(),
-            transition.deleted().stream().map(SqlIds::hex).toList()));
+            transition.deleted().stream().map(SqlIds::hex).toList(),
+            dataId == null ? null : SqlIds.hex(dataId)));
     sequencer.subtractUsage(
         newVersion.bucketId(),
         BucketUsage.UPLOAD.withExtraEntries(

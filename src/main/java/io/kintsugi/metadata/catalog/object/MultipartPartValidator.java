@@ -23,13 +23,16 @@ public final class MultipartPartValidator {
 
   private MultipartPartValidator() {}
 
+  /// A row of `part`. `dataId` is null unless it refers to a version's data at `dataOffset`.
   record StoredPart(
       int number,
       UUID partId,
       long sizeBytes,
       String etag,
       int segments,
-      @Nullable BodyChecksum checksum) {}
+      @Nullable BodyChecksum checksum,
+      @Nullable UUID dataId,
+      long dataOffset) {}
 
   /// Returns the reason the part list is invalid, or null if it is valid.
   ///
@@ -80,6 +83,12 @@ public final class MultipartPartValidator {
     parts.forEach(ref ->
         text.append(ref.number()).append(' ').append(normalizeEtag(ref.etag())).append('\n'));
     return text.toString();
+  }
+
+  /// Returns the ETag at a 0-based position of a result of [#formatPartList].
+  static String etagAt(String partList, int index) {
+    var line = partList.lines().skip(index).findFirst().orElseThrow();
+    return line.substring(line.indexOf(' ') + 1);
   }
 
   /// Returns the MD5 of the parts' MD5s, followed by the part count.

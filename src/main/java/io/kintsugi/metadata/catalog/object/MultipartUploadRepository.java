@@ -117,7 +117,7 @@ public final class MultipartUploadRepository {
           SELECT ctid AS place FROM part
            WHERE upload_id = owner.upload_id AND number BETWEEN $2 AND $3 OFFSET 0) found OFFSET 0) f
        WHERE p.ctid = f.place
-      RETURNING part_id, size_bytes, bucket_id, extra_entries
+      RETURNING part_id, size_bytes, bucket_id, extra_entries, data_id
       """
           .formatted(EXTRA_ENTRIES);
 
@@ -257,8 +257,8 @@ public final class MultipartUploadRepository {
   public Future<PartChecksums> listPartChecksums(ListPartChecksums request) {
     return db.query(
             "SELECT c.checksum FROM upload, unnest(part_checksums) WITH ORDINALITY AS c(checksum, n)"
-                + " WHERE version_id = %s AND c.n > $2 ORDER BY c.n LIMIT $3"
-                    .formatted(SegmentSql.ownerOf("$1")),
+                + " WHERE version_id = (SELECT coalesce(layout_id, data_id, version_id)"
+                + " FROM version WHERE version_id = $1) AND c.n > $2 ORDER BY c.n LIMIT $3",
             SqlIds.uuid(request.versionId()),
             (long) request.skip(),
             requireMax(request.max()))
@@ -312,7 +312,8 @@ public final class MultipartUploadRepository {
 
   /// Commits a part. Follows the global lock order: session, upload, part.
   public Future<Logged<Part>> commitPart(CommitPart request) {
-    requirePart(request);
+    requirePart(request.number(), request.etag());
+    CommitDecision.requireSegments(request.sessionId(), request.segments());
     var uploadId = parseId(request.uploadId());
     var partId = SqlIds.uuid(request.segments().getFirst().writeId());
     return db.withPlansFor(request.segments().size())
@@ -369,15 +370,22 @@ public final class MultipartUploadRepository {
     }
   }
 
-  private static void requirePart(CommitPart request) {
-    if (request.number() < 1 || request.number() > MultipartPartValidator.MAX_PARTS) {
+  static void requirePart(int number, String etag) {
+    if (number < 1 || number > MultipartPartValidator.MAX_PARTS) {
       throw KintsugiException.invalid(
           "The part number must be between 1 and " + MultipartPartValidator.MAX_PARTS);
     }
-    if (!MultipartPartValidator.isMd5(request.etag())) {
+    if (!MultipartPartValidator.isMd5(etag)) {
       throw KintsugiException.invalid("The part ETag must be an MD5 digest of 32 hex digits");
     }
-    CommitDecision.requireSegments(request.sessionId(), request.segments());
+  }
+
+  private static void requireReplaced(CommitPart request, List<UUID> replaced) {
+    var expected = request.replacedId();
+    if (expected != null && !replaced.contains(SqlIds.uuid(expected))) {
+      throw KintsugiException.conflict(
+          "Part " + request.number() + " has been replaced", FailureReason.PART);
+    }
   }
 
   private static Future<Logged<Part>> writePart(
@@ -394,6 +402,7 @@ public final class MultipartUploadRepository {
     return Future.all(replaced, inserted, segments.insert(tx), missed.insert(tx))
         .compose(_ -> DeadSegmentMarker.releaseParts(tx, replaced.result()))
         .compose(_ -> {
+          requireReplaced(request, replaced.result());
           sequencer.addPart(StoredObjectMapper.toStored(request), encrypted);
           sequencer.addUsage(
               bucketId,
@@ -409,7 +418,7 @@ public final class MultipartUploadRepository {
 
   /// Returns only the part this transaction deleted, so concurrent writers of the same number never
   /// mark each other's segments dead by mistake.
-  private static Future<List<UUID>> deletePreviousPart(
+  static Future<List<UUID>> deletePreviousPart(
       SqlConnection tx, ChangeSequencer sequencer, UUID uploadId, int number) {
     return deleteParts(tx, sequencer, List.of(uploadId), number);
   }
@@ -535,8 +544,8 @@ public final class MultipartUploadRepository {
     return deleteParts(tx, sequencer, List.of(uploadId), null);
   }
 
-  /// Deletes one or all parts of the uploads, subtracts them from their bucket's usage and returns
-  /// their ids.
+  /// Deletes one or all parts of the uploads, subtracts them from their bucket's usage, releases
+  /// the data that they refer to and returns their ids.
   private static Future<List<UUID>> deleteParts(
       SqlConnection tx, ChangeSequencer sequencer, List<UUID> uploads, @Nullable Integer number) {
     return Database.run(
@@ -545,12 +554,13 @@ public final class MultipartUploadRepository {
             uploads.toArray(UUID[]::new),
             number == null ? 0 : number,
             number == null ? Integer.MAX_VALUE : number)
-        .map(rows -> {
+        .compose(rows -> {
           rows.forEach(row ->
               sequencer.subtractUsage(
                   row.getInteger(2),
                   BucketUsage.ofPart(row.getLong(1)).withExtraEntries(row.getLong(3))));
-          return SqlRows.uuids(rows);
+          var owners = rows.stream().map(row -> row.getUUID(4)).filter(Objects::nonNull).toList();
+          return DeadSegmentMarker.releasePartData(tx, owners, sequencer).map(SqlRows.uuids(rows));
         });
   }
 
@@ -571,7 +581,7 @@ public final class MultipartUploadRepository {
         "Upload " + uploadId + " does not exist or has ended", FailureReason.UPLOAD);
   }
 
-  private static Row requireOpen(RowSet<Row> rows, String uploadId) {
+  static Row requireOpen(RowSet<Row> rows, String uploadId) {
     for (var row : rows) {
       if (UploadState.of(row) == UploadState.OPEN) {
         return row;
@@ -580,7 +590,7 @@ public final class MultipartUploadRepository {
     throw uploadNotFound(uploadId);
   }
 
-  private static int requireMax(int max) {
+  static int requireMax(int max) {
     CatalogErrors.requirePageSize(max, 0, MAX_PAGE_SIZE);
     return max;
   }
@@ -604,7 +614,7 @@ public final class MultipartUploadRepository {
         created);
   }
 
-  private static Part toPart(Row row) {
+  static Part toPart(Row row) {
     return new Part(
         row.getInteger("number"),
         row.getLong("size_bytes"),

@@ -67,8 +67,8 @@ public final class QuotaCheckQuery {
        (SELECT version_id FROM version
          WHERE bucket_id = bucket.bucket_id AND key = %2$s AND noncurrent AND null_version))
        AND bucket.soft_delete_seconds IS NULL AND NOT undoable
-       AND coalesce(retained_references = 0 OR live_references > 1,
-         (SELECT retained_references = 0 OR live_references > 1 FROM version WHERE version_id = v.data_id), true)
+       AND coalesce(retained_references + coalesce(part_references, 0) = 0 OR live_references > 1,
+         (SELECT retained_references + coalesce(part_references, 0) = 0 OR live_references > 1 FROM version WHERE version_id = v.data_id), true)
     """
         .formatted(MetadataEntries.ofVersionRow("v"), keyExpression);
   }

@@ -59,7 +59,7 @@ public final class ShareTransaction {
   /// concurrent copy may have replaced it.
   private static final String FIND_SOURCES =
       """
-      SELECT %s, o.version_id AS owner_id, gone,
+      SELECT %s, o.version_id AS owner_id, v.layout_id, gone,
              bound_headers(v.headers, v.seq, b.former_names) ->> $4::text AS data_key, (SELECT trusted_now())
         FROM bucket b, version v, LATERAL (
           SELECT * FROM version d
@@ -78,6 +78,7 @@ public final class ShareTransaction {
   private final Map<String, Row> sources = new HashMap<>();
   private final Map<String, CommitResult> committedCopies = new HashMap<>();
   private final List<UUID> owners = new ArrayList<>();
+  private final Map<UUID, UUID> layouts = new HashMap<>();
   private final Set<String> acceptedKeys = new HashSet<>();
   private boolean stacksVersions;
 
@@ -212,6 +213,10 @@ public final class ShareTransaction {
     boolean nullVersion = transition.nullVersion();
     var id = copy == null ? plan.newVersionId() : SqlIds.uuid(copy.versionId());
     var dataId = source.getUUID("owner_id");
+    var layoutId = source.getUUID("layout_id");
+    if (layoutId != null) {
+      layouts.put(id, layoutId);
+    }
     var change =
         new VersionShared(
             request.bucket(),
@@ -220,7 +225,8 @@ public final class ShareTransaction {
             SqlIds.hex(dataId),
             StoredObjectMapper.toStored(info),
             nullVersion,
-            transition.deleted().stream().map(SqlIds::hex).toList());
+            transition.deleted().stream().map(SqlIds::hex).toList(),
+            layoutId == null ? null : SqlIds.hex(layoutId));
     plan.prepareRemoval(key, transition.deleted());
     int position = plan.sequencer().addChange(ChangeKind.VERSION_SHARED, change);
     var added = new NewVersion(id, bucket.id(), key, info, 0, List.of(), false, nullVersion);
@@ -285,6 +291,7 @@ public final class ShareTransaction {
           plan.sequencer().subtractUsage(bucket.id(), freed);
           return ObjectDeleter.write(tx, bucket, plan, CrashPoint.SHARE_COMMITTING);
         })
+        .compose(seq -> SharedCompletion.assignLayouts(tx, layouts).map(seq))
         .compose(seq ->
             ObjectRowMapper.supersede(tx, plan.supersededNewVersions(), List.of()).map(seq));
   }

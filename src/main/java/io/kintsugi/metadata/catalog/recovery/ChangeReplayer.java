@@ -51,6 +51,7 @@ import io.kintsugi.metadata.catalog.heal.RestripeRepository;
 import io.kintsugi.metadata.catalog.heal.ShardLocationUpdater;
 import io.kintsugi.metadata.catalog.object.CommitTransaction;
 import io.kintsugi.metadata.catalog.object.KeyRepository;
+import io.kintsugi.metadata.catalog.object.PartReferenceRepository;
 import io.kintsugi.metadata.catalog.object.RetainedVersionPurger;
 import io.kintsugi.metadata.catalog.object.VersionAttributeUpdater;
 import io.kintsugi.metadata.catalog.origin.OriginDefinitionRepository;
@@ -195,6 +196,9 @@ public final class ChangeReplayer {
       case UPLOAD_CREATED -> createUpload(decode(change, UploadCreated.class));
       case UPLOAD_COMPLETED ->
           new UploadReplayer(tx, change).complete(decode(change, UploadCompleted.class));
+      // Only a part without segments of its own is replayed alone.
+      case PART_COMMITTED ->
+          PartReferenceRepository.replay(tx, decode(change, PartCommitted.class), timeOf(change));
       case UPLOAD_ABORTED ->
           new UploadReplayer(tx, change).abort(decode(change, UploadAborted.class));
       case WRITES_REJECTED ->
@@ -230,7 +234,6 @@ public final class ChangeReplayer {
           VERSION_UNDOABLE,
           OBJECT_DELETED,
           DELETE_MARKER_ADDED,
-          PART_COMMITTED,
           SESSION_ADVANCED ->
           throw new IllegalStateException("Replayed in batches");
       case ROW_CHANGED -> changeRow(decode(change, RowChanged.class));

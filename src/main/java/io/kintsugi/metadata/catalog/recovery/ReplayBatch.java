@@ -50,6 +50,17 @@ final class ReplayBatch {
   /// Small enough that decoding one batch overlaps with the statements of another.
   private static final int MAX_SUBJECTS = 200;
 
+  private static final String RELEASE_REPLACED_PARTS =
+      """
+      WITH deleted AS MATERIALIZED (
+        SELECT owner AS id, (SELECT max(at) FROM unnest($3::timestamptz[]) at) AS at
+          FROM release_part_data(ARRAY(
+            SELECT p.data_id FROM unnest($1::uuid[], $2::int[]) AS u(upload_id, number), LATERAL (
+              SELECT data_id FROM part WHERE upload_id = u.upload_id AND number = u.number OFFSET 0) p
+             WHERE p.data_id IS NOT NULL)))
+      """
+          + ChangeReplayer.MARK_SEGMENTS_DEAD;
+
   private static final String DELETE_REPLACED_PARTS =
       """
       WITH deleted AS (
@@ -142,7 +153,7 @@ final class ReplayBatch {
   }
 
   private boolean tryAdd(Change change, PartCommitted part) {
-    if (!claim(part.uploadId(), part.number())) {
+    if (part.source() != null || !claim(part.uploadId(), part.number())) {
       return false;
     }
     var partId = SqlIds.uuid(part.segments().getFirst().writeId());
@@ -207,7 +218,9 @@ final class ReplayBatch {
   private Future<?> send(SqlConnection tx, UnnestParameters partRows) {
     var sent = new ArrayList<Future<?>>();
     if (!parts.isEmpty()) {
-      sent.add(Database.run(tx, DELETE_REPLACED_PARTS, Arrays.copyOf(partRows.values(), 3)));
+      var replaced = Arrays.copyOf(partRows.values(), 3);
+      sent.add(Database.run(tx, RELEASE_REPLACED_PARTS, replaced));
+      sent.add(Database.run(tx, DELETE_REPLACED_PARTS, replaced));
       sent.add(Database.run(tx, INSERT_PARTS, partRows.values()));
     }
     sent.add(UndoableVersions.mark(tx, undoable));

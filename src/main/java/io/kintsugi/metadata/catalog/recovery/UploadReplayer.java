@@ -17,6 +17,7 @@ import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
 import io.kintsugi.metadata.catalog.digest.DigestColumns;
 import io.kintsugi.metadata.catalog.object.MultipartCompleter;
+import io.kintsugi.metadata.catalog.object.SharedCompletion;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -39,6 +40,12 @@ final class UploadReplayer {
           + " WHERE part_id <> ALL($2::uuid[]))"
           + ChangeReplayer.MARK_SEGMENTS_DEAD;
 
+  private static final String RELEASE_PART_DATA =
+      "WITH deleted AS MATERIALIZED (SELECT owner AS id, $2::timestamptz AS at FROM"
+          + " release_part_data(ARRAY("
+          + "SELECT data_id FROM part WHERE upload_id = $1 AND data_id IS NOT NULL)))"
+          + ChangeReplayer.MARK_SEGMENTS_DEAD;
+
   private record StoredPart(
       UUID partId, long sizeBytes, String etag, int segments, @Nullable String checksum) {}
 
@@ -57,7 +64,14 @@ final class UploadReplayer {
   Future<?> abort(UploadAborted body) {
     var uploadId = SqlIds.uuid(body.uploadId());
     return run("UPDATE upload SET state = 'aborted' WHERE upload_id = $1", uploadId)
-        .compose(_ -> run(DELETE_PARTS, uploadId, new UUID[0], ChangeReplayer.timeOf(change)));
+        .compose(_ -> deleteParts(uploadId, List.of()));
+  }
+
+  private Future<?> deleteParts(UUID uploadId, List<StoredPart> used) {
+    var at = ChangeReplayer.timeOf(change);
+    var usedIds = used.stream().map(StoredPart::partId).toArray(UUID[]::new);
+    return Future.all(
+        run(RELEASE_PART_DATA, uploadId, at), run(DELETE_PARTS, uploadId, usedIds, at));
   }
 
   Future<?> complete(UploadCompleted body) {
@@ -92,7 +106,7 @@ final class UploadReplayer {
   private Future<?> complete(UploadCompleted body, UUID uploadId, List<StoredPart> parts) {
     var versionId = SqlIds.uuid(body.versionId());
     var info = StoredObjectMapper.fromStored(body.info());
-    var at = ChangeReplayer.timeOf(change);
+    var partSizes = parts.stream().map(StoredPart::sizeBytes).toList();
     var partPositions = new UnnestParameters(ID, INT, LONG);
     var partRefs = new ArrayList<PartRef>();
     int ordinal = 0;
@@ -105,17 +119,16 @@ final class UploadReplayer {
       offset += EncryptionMetadata.storedBytes(info.headers(), part.sizeBytes());
     }
     return new VersionReplayer()
-        .add(change, body, info, ordinal, parts.stream().map(StoredPart::sizeBytes).toList())
+        .add(change, body, info, ordinal, partSizes)
         .apply(tx)
         .compose(_ -> run(MultipartCompleter.REASSIGN_SEGMENTS, partPositions.values(versionId)))
-        .compose(_ ->
-            run(
-                DELETE_PARTS,
-                uploadId,
-                parts.stream().map(StoredPart::partId).toArray(UUID[]::new),
-                at))
+        .compose(_ -> deleteParts(uploadId, parts))
         .compose(_ ->
             MultipartCompleter.markCompleted(
-                tx, uploadId, versionId, info, partRefs, parts.stream().map(StoredPart::checksum)));
+                tx, uploadId, versionId, info, partRefs, parts.stream().map(StoredPart::checksum)))
+        .compose(_ ->
+            body.dataId() == null
+                ? Future.succeededFuture()
+                : SharedCompletion.saveLayout(tx, versionId, partSizes).mapEmpty());
   }
 }

@@ -10,6 +10,7 @@ import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TIME;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.core.changelog.ObjectChanges.DeleteMarkerAdded;
+import io.kintsugi.core.changelog.ObjectChanges.UploadCompleted;
 import io.kintsugi.core.changelog.ObjectChanges.VersionAdded;
 import io.kintsugi.core.changelog.ObjectChanges.VersionShared;
 import io.kintsugi.metadata.catalog.db.Database;
@@ -17,10 +18,13 @@ import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
 import io.kintsugi.metadata.catalog.digest.DigestColumns;
 import io.kintsugi.metadata.catalog.object.ShareTransaction;
+import io.kintsugi.metadata.catalog.object.SharedCompletion;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.stream.Collectors;
 
@@ -74,10 +78,17 @@ final class VersionReplayer {
           TEXT, TEXT, LONG, ID, LONG, TEXT, TEXT, TEXT, TEXT, TIME, INT, TEXT, BOOL, BOOL, TEXT,
           TIME, ID);
   private final List<UUID> sharedOwners = new ArrayList<>();
+  private final Map<UUID, UUID> layouts = new HashMap<>();
 
   VersionReplayer add(
       Change change, VersionAdded version, ObjectInfo info, int segments, List<Long> partSizes) {
-    var dataId = version instanceof VersionShared shared ? SqlIds.uuid(shared.dataId()) : null;
+    var owner =
+        switch (version) {
+          case VersionShared shared -> shared.dataId();
+          case UploadCompleted upload -> upload.dataId();
+          default -> null;
+        };
+    var dataId = owner == null ? null : SqlIds.uuid(owner);
     if (dataId != null) {
       sharedOwners.add(dataId);
     }
@@ -87,6 +98,9 @@ final class VersionReplayer {
         .deletedVersionIds()
         .forEach(id -> deletedVersions.add(SqlIds.uuid(id), change.seq(), at));
     var versionId = SqlIds.uuid(version.versionId());
+    if (version instanceof VersionShared shared && shared.layoutId() != null) {
+      layouts.put(versionId, SqlIds.uuid(shared.layoutId()));
+    }
     var maps = DigestColumns.ofVersion(info, versionId, dataId);
     newVersions.add(
         version.bucket(),
@@ -116,6 +130,7 @@ final class VersionReplayer {
             ShareTransaction.addReferences(tx, sharedOwners),
             VersionDeletionReplayer.markDeleted(tx, deletedVersions),
             Database.run(tx, SUPERSEDE_PREVIOUS, keys.values()),
-            Database.run(tx, INSERT_VERSIONS, newVersions.values()));
+            Database.run(tx, INSERT_VERSIONS, newVersions.values()),
+            SharedCompletion.assignLayouts(tx, layouts));
   }
 }

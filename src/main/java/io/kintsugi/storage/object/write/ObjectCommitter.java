@@ -111,7 +111,8 @@ public final class ObjectCommitter {
       WriteJob job,
       WritePipeline.Body body,
       ObjectDataWriter.WriteResult result,
-      WriteSession.Reservation reservation) {
+      WriteSession.Reservation reservation,
+      @Nullable String replacedId) {
     var upload = Objects.requireNonNull(job.upload(), "A part commit requires an upload");
     var request =
         new CommitPart(
@@ -123,7 +124,8 @@ public final class ObjectCommitter {
             job.sizeBytes(),
             result.etag(),
             result.segments(),
-            result.checksum());
+            result.checksum(),
+            replacedId);
     return commit(job, reservation, body, CatalogMultipartContract.COMMIT_PART, request)
         .onSuccess(_ -> notifyHealerIfDegraded(result))
         .map(part ->

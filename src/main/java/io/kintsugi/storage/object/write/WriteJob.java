@@ -2,6 +2,8 @@ package io.kintsugi.storage.object.write;
 
 import io.kintsugi.common.encryption.DataKey;
 import io.kintsugi.common.encryption.EncryptionMetadata;
+import io.kintsugi.contract.model.checksum.ChecksumAlgorithm;
+import io.kintsugi.contract.model.object.ChecksumScheme;
 import io.kintsugi.core.format.PartialManifest.Attributes;
 import io.kintsugi.core.format.PartialManifest.Upload;
 import java.time.Instant;
@@ -24,6 +26,12 @@ public record WriteJob(
     long extraEntries) {
   boolean isPart() {
     return upload != null;
+  }
+
+  /// Returns the checksum algorithm that a part has from its upload, if any.
+  public @Nullable ChecksumAlgorithm partAlgorithm() {
+    var scheme = ChecksumScheme.fromHeaders(attributes.headers());
+    return scheme == null ? null : scheme.algorithm();
   }
 
   /// Returns the total size of the segments, which exceeds `sizeBytes` if they are encrypted.

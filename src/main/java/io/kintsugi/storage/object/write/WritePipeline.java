@@ -5,6 +5,9 @@ import io.kintsugi.common.shard.WriteSessionManager;
 import io.kintsugi.common.transfer.QuotaReservations;
 import io.kintsugi.common.transfer.TransferMemoryLimiter;
 import io.kintsugi.common.transfer.WriteMemory;
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.Part;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.ReferencePart;
 import io.kintsugi.contract.catalog.CatalogRetainedContract;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareResults;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
@@ -76,7 +79,19 @@ public final class WritePipeline {
   }
 
   public Future<PartStored> writePart(WriteJob job, Body body) {
-    return write(job, body, (result, id) -> committer.commitPart(job, body, result, id));
+    return writePart(job, body, null);
+  }
+
+  /// Writes a part that must replace the part `replacedId`, unless that is null.
+  public Future<PartStored> writePart(WriteJob job, Body body, @Nullable String replacedId) {
+    return write(
+        job, body, (result, id) -> committer.commitPart(job, body, result, id, replacedId));
+  }
+
+  /// Commits a part that refers to the data of a version, and writes nothing to the origins.
+  public Future<Part> reference(ReferencePart request, BooleanSupplier waiting) {
+    return databaseSpace.ifRoom(
+        () -> committer.send(CatalogMultipartContract.REFERENCE_PART, request, waiting));
   }
 
   /// Returns whether an object of this size is stored in packs.

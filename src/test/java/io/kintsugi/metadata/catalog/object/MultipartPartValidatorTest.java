@@ -20,7 +20,7 @@ class MultipartPartValidatorTest {
       Map.of(1, storedPart(1, FIRST_BYTES), 2, storedPart(2, 7), 3, storedPart(3, 7));
 
   private static StoredPart storedPart(int number, long sizeBytes) {
-    return new StoredPart(number, new UUID(0, number), sizeBytes, MD5, 1, null);
+    return new StoredPart(number, new UUID(0, number), sizeBytes, MD5, 1, null, null, 0);
   }
 
   private static @Nullable String rejectionReason(@Nullable Long sizeBytes, int... numbers) {

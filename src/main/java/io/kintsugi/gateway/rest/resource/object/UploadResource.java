@@ -29,6 +29,7 @@ import io.kintsugi.gateway.rest.support.RestResponse;
 import io.kintsugi.gateway.rest.support.RestRoute;
 import io.kintsugi.gateway.web.NewObjectEncryption;
 import io.kintsugi.gateway.web.TreeUploadStaging;
+import io.kintsugi.gateway.web.UploadCompletion;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.util.ArrayList;
@@ -232,7 +233,10 @@ public final class UploadResource {
                 null,
                 null,
                 null))
-        .compose(request -> env.bus().request(CatalogMultipartContract.COMPLETE_UPLOAD, request))
+        .compose(
+            new UploadCompletion(
+                    env, httpRequest.caller(), _ -> {}, () -> !httpRequest.http().response().closed())
+                ::complete)
         .compose(committed ->
             forTrees
                 ? staging
