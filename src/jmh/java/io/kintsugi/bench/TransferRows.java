@@ -47,7 +47,19 @@ final class TransferRows {
               TransferRows::getLarge),
           row("copy-256m", 1, 256 * MIB, "one CopyObject of {size}", TransferRows::copy)
               .as(Goal.COPY),
-          row("copy-1g", 1, 1024 * MIB, "one CopyObject of {size}", TransferRows::copy)
+          row(
+                  "copy-1g-within",
+                  1,
+                  1024 * MIB,
+                  "one CopyObject of {size} within a bucket",
+                  TransferRows::copyWithin)
+              .as(Goal.COPY),
+          row(
+                  "aws-copy-within",
+                  1,
+                  256 * MIB,
+                  "aws s3 cp of {size} within a bucket",
+                  TransferRows::awsCopyWithin)
               .as(Goal.COPY),
           row("part-copy", 1, 256 * MIB, "boto3's copy of {size}, in parts", TransferRows::partCopy)
               .as(Goal.COPY),
@@ -179,6 +191,16 @@ final class TransferRows {
     var source = "/" + DataSet.ofRow(side, in).path(0);
     var target = in.path(side.newBucket(), 0);
     return () -> side.s3().call("PUT", target, "x-amz-copy-source", source);
+  }
+
+  private static Step copyWithin(EverydaySide side, RowInputs in) throws Exception {
+    var source = DataSet.ofRow(side, in).path(0);
+    return () -> side.s3().call("PUT", source + ".copy", "x-amz-copy-source", "/" + source);
+  }
+
+  private static Step awsCopyWithin(EverydaySide side, RowInputs in) throws Exception {
+    var source = "s3://" + DataSet.ofRow(side, in).path(0);
+    return side.programs().awsCopy(source, source + ".copy");
   }
 
   private static Step partCopy(EverydaySide side, RowInputs in) throws Exception {

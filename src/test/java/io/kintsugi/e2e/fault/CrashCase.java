@@ -50,6 +50,8 @@ import static io.kintsugi.core.diagnostics.CrashPoint.PURGE_COMMITTED;
 import static io.kintsugi.core.diagnostics.CrashPoint.PURGE_COMMITTING;
 import static io.kintsugi.core.diagnostics.CrashPoint.RECORDS_COMMITTED;
 import static io.kintsugi.core.diagnostics.CrashPoint.RECORDS_COMMITTING;
+import static io.kintsugi.core.diagnostics.CrashPoint.REFERENCE_COMMITTED;
+import static io.kintsugi.core.diagnostics.CrashPoint.REFERENCE_COMMITTING;
 import static io.kintsugi.core.diagnostics.CrashPoint.RESTORE_PAGE_COMMITTED;
 import static io.kintsugi.core.diagnostics.CrashPoint.RESTORE_PAGE_COMMITTING;
 import static io.kintsugi.core.diagnostics.CrashPoint.RETIRE_COMMITTED;
@@ -93,6 +95,8 @@ record CrashCase(Workload workload, CrashPoint point, int hit, boolean losesCata
     FAILED_WRITE,
     MULTIPART,
     COPY,
+    /// Renames by uploads whose parts refer to their sources.
+    PART_COPY,
     DELETE,
     HEAL_FILE,
     HEAL_SMALL,
@@ -166,6 +170,14 @@ record CrashCase(Workload workload, CrashPoint point, int hit, boolean losesCata
         OBJECT_COMMITTED,
         WRITE_COMMITTED);
     addShards(cases, Workload.COPY);
+    add(
+        cases,
+        Workload.PART_COPY,
+        2,
+        REFERENCE_COMMITTING,
+        REFERENCE_COMMITTED,
+        UPLOAD_COMMITTING,
+        UPLOAD_COMMITTED);
     add(cases, Workload.DELETE, 1, DELETE_COMMITTING, DELETE_COMMITTED, JOURNAL_SYNCED);
     addJournal(cases, Workload.DELETE);
     add(cases, Workload.HEAL_FILE, 1, SHARD_STARTED, SHARD_WRITTEN, SHARD_FLUSHED, SHARD_DURABLE);

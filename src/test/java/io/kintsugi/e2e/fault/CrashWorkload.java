@@ -73,7 +73,7 @@ final class CrashWorkload implements CrashRound {
   public void prepare(NodeS3Client store) {
     for (int client = 0; client < CLIENTS; client++) {
       switch (workload) {
-        case OVERWRITE_FILE, OVERWRITE_SMALL, REWRITE, COPY ->
+        case OVERWRITE_FILE, OVERWRITE_SMALL, REWRITE, COPY, PART_COPY ->
             expected.put(store, key(client, 0), content(client, 0));
         case MULTIPART -> expected.multipart(store, key(client, 0), content(client, 0));
         case DELETE -> {
@@ -347,7 +347,11 @@ final class CrashWorkload implements CrashRound {
         failing.loseRace(key, body, () -> expected.put(store, key, content(client, step)));
         failing.cut(key, body);
       }
-      case COPY -> expected.copy(store, key(client, 0), key(client, step + 1));
+      case COPY -> expected.copyEncrypting(store, key(client, 0), key(client, step + 1));
+      case PART_COPY -> {
+        expected.copyAsPart(store, key(client, step), key(client, step + 1));
+        expected.delete(store, key(client, step));
+      }
       case COLLECT -> {
         expected.put(store, key(client, 2), content(client, step));
         expected.delete(store, key(client, 2));

@@ -77,12 +77,45 @@ public final class ExpectedObjects {
   }
 
   public void copy(NodeS3Client store, String from, String to) {
+    copy(store, from, to, null);
+  }
+
+  private void copy(NodeS3Client store, String from, String to, @Nullable String encryption) {
     var content = contentOf(from);
     recordRequest(to, content);
     store
         .client()
         .copyObject(b ->
-            b.sourceBucket(bucket).sourceKey(from).destinationBucket(bucket).destinationKey(to));
+            b.sourceBucket(bucket)
+                .sourceKey(from)
+                .destinationBucket(bucket)
+                .destinationKey(to)
+                .serverSideEncryption(encryption));
+    recordAcknowledged(to, content);
+  }
+
+  /// Makes a copy that cannot share the data of an unencrypted source.
+  public void copyEncrypting(NodeS3Client store, String from, String to) {
+    copy(store, from, to, "AES256");
+  }
+
+  /// Copies a whole object as the only part of an upload.
+  public void copyAsPart(NodeS3Client store, String from, String to) {
+    var client = store.client();
+    var id = client.createMultipartUpload(b -> b.bucket(bucket).key(to)).uploadId();
+    var copied =
+        client.uploadPartCopy(b ->
+            b.sourceBucket(bucket)
+                .sourceKey(from)
+                .destinationBucket(bucket)
+                .destinationKey(to)
+                .uploadId(id)
+                .partNumber(1));
+    var part = CompletedPart.builder().partNumber(1).eTag(copied.copyPartResult().eTag()).build();
+    var content = contentOf(from);
+    recordRequest(to, content);
+    client.completeMultipartUpload(
+        b -> b.bucket(bucket).key(to).uploadId(id).multipartUpload(u -> u.parts(part)));
     recordAcknowledged(to, content);
   }
 
