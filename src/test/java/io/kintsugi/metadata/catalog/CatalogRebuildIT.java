@@ -79,6 +79,7 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
 import io.kintsugi.contract.catalog.CatalogRetainedContract;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ClientCopy;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.MakeUndoable;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.PurgeRetained;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
@@ -762,6 +763,38 @@ class CatalogRebuildIT {
       assertThat(rebuilt.call(IMPORT_VERSION, importRequest(purged, startedAt)).reason()).isNull();
       assertThat(rebuilt.call(IMPORT_VERSION, importRequest(deleted, startedAt)).reason())
           .contains("modified later");
+    }
+  }
+
+  @Test
+  void copyKeepsItsDataIfTheOverwrittenSourceIsInAGap() {
+    try (var original = new CatalogFixture();
+        var rebuilt = new CatalogFixture(FENCED_CONFIG)) {
+      original.createBucket("bbb");
+      var session = original.openSession();
+      var startedAt = Instant.now();
+      var source = original.commitRequest(session, "bbb", "old", WritePrecondition.NONE);
+      long lostSeq = original.call(CatalogContract.COMMIT_OBJECT, source).seq();
+      var copy = new ClientCopy("c".repeat(32), source.info(), WritePrecondition.NONE, "old");
+      var shared = List.of(new SharedVersion("new", source.versionId(), null, copy));
+      original.call(
+          CatalogRetainedContract.SHARE_VERSIONS, new ShareVersions("bbb", shared, false));
+      var overwrite = original.put(session, "bbb", "old");
+
+      rebuilt.call(BEGIN_REBUILD, new BeginRebuild(true));
+      for (var change : changes(original, 0)) {
+        if (change.seq() != lostSeq) {
+          rebuilt.call(REPLAY_CHANGES, new ReplayChanges(List.of(change), true));
+        }
+      }
+      rebuilt.call(IMPORT_VERSION, importRequest(source, startedAt));
+      rebuilt.call(FINISH_REBUILD, new FinishRebuild());
+
+      var found = rebuilt.call(CatalogContract.FIND_OBJECT, new FindObject("bbb", "new", null));
+      assertThat(found.segments()).hasSameSizeAs(source.segments());
+      var kept = rebuilt.call(CatalogContract.FIND_OBJECT, new FindObject("bbb", "old", null));
+      assertThat(kept.versionId()).isEqualTo(overwrite.versionId());
+      assertThat(BucketUsageAudit.countMismatches(rebuilt)).isZero();
     }
   }
 

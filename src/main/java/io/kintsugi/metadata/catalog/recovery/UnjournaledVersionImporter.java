@@ -9,12 +9,14 @@ import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.ObjectCommitted;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.digest.DigestColumns;
 import io.kintsugi.metadata.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.metadata.catalog.object.ImportedVersionRules;
 import io.kintsugi.metadata.catalog.object.LaterChangeSql;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
+import io.kintsugi.metadata.catalog.object.SegmentRowMapper;
 import io.kintsugi.metadata.catalog.object.VersioningMode;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -36,6 +38,17 @@ final class UnjournaledVersionImporter {
   static final String DROP_INDEX = "DROP INDEX IF EXISTS version_deleted";
 
   private static final String FIND_LATER_CHANGE = LaterChangeSql.of("deleted_seq IS NOT NULL");
+
+  /// Inserts a deleted owner, if any version uses its data.
+  private static final String INSERT_OWNER =
+      """
+      INSERT INTO version (version_id, bucket_id, key, size_bytes, etag, headers, metadata, created,
+                           segments, part_sizes, seq, deleted_seq, live_references, retained_references)
+      SELECT $1, $2, $3, $4, $5, $6::text::jsonb, '{}', $7, $8, '{}', min(seq) - 1, min(seq),
+             count(*) FILTER (WHERE deleted_seq IS NULL), count(*) FILTER (WHERE retained)
+        FROM version WHERE data_id = $1 AND bucket_id = $2 AND (deleted_seq IS NULL OR retained)
+      HAVING count(*) > 0
+      """;
 
   private final SqlConnection tx;
   private final ImportVersion version;
@@ -72,10 +85,33 @@ final class UnjournaledVersionImporter {
             bucket.id(),
             version.key(),
             ChangeReplayer.toUtc(version.startedAt()))
-        .compose(later ->
-            later.size() > 0
-                ? Future.succeededFuture(new ImportResult("its key was modified later"))
-                : commit(bucket, sequence));
+        .compose(later -> later.size() > 0 ? keepIfShared(bucket) : commit(bucket, sequence));
+  }
+
+  /// The version itself must not return, but copies that were made after a gap need its segments.
+  private Future<ImportResult> keepIfShared(LockedBucket bucket) {
+    var id = SqlIds.uuid(version.versionId());
+    var info = version.info();
+    var created = ChangeReplayer.toUtc(version.startedAt());
+    return Database.run(
+            tx,
+            INSERT_OWNER,
+            id,
+            bucket.id(),
+            version.key(),
+            info.sizeBytes(),
+            DigestColumns.etag(info, id),
+            DigestColumns.ofVersion(info, id, null).headers(),
+            created,
+            version.segments().size())
+        .compose(inserted -> {
+          if (inserted.rowCount() == 0) {
+            return Future.succeededFuture(new ImportResult("its key was modified later"));
+          }
+          var segments = new SegmentRowMapper();
+          segments.add(id, version.segments(), created);
+          return segments.insert(tx).map(new ImportResult(null));
+        });
   }
 
   private Future<ImportResult> commit(LockedBucket bucket, Row sequence) {
