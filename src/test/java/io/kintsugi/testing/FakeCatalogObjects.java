@@ -683,11 +683,17 @@ public final class FakeCatalogObjects {
         findEntry(
             new FindObject(
                 bucket, request.key(), request.versionId(), request.range(), request.dataId()));
+    if (bucket.equals(request.bucket())) {
+      return found;
+    }
+    // A data key stays bound to the bucket in which it was wrapped.
+    var headers = new HashMap<>(found.info().headers());
+    headers.computeIfPresent(EncryptionMetadata.KEY_HEADER, (_, key) -> key + "@" + bucket);
     return new ObjectEntry(
         request.bucket(),
         found.key(),
         found.versionId(),
-        found.info(),
+        found.info().withHeaders(headers),
         found.segments(),
         found.publicId(),
         found.dataId());
