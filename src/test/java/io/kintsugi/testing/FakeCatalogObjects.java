@@ -778,7 +778,8 @@ public final class FakeCatalogObjects {
                   stored.versionId(),
                   stored.segments().size(),
                   segment,
-                  stored.info().created());
+                  stored.info().created(),
+                  null);
             }
           }
         }

@@ -212,7 +212,7 @@ public final class InMemoryCatalog {
 
   /// Lets a healer outside the test hold the first claim on a task for a segment.
   public void grantClaim(long taskId, Segment segment) {
-    var row = new SegmentRow("", "standard", "", null, 1, segment, Instant.EPOCH);
+    var row = new SegmentRow("", "standard", "", null, 1, segment, Instant.EPOCH, null);
     activeClaims.put(
         taskId,
         new ActiveClaim("healer", newTask(taskId, 1, 0, row, List.of(), HealMode.BACKGROUND)));
@@ -820,6 +820,7 @@ public final class InMemoryCatalog {
         row.versionId(),
         row.segmentsInVersion(),
         segment,
-        row.created());
+        row.created(),
+        row.names());
   }
 }

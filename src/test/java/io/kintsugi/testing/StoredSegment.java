@@ -86,7 +86,7 @@ public record StoredSegment(SegmentRow row, List<byte[]> files) {
             checksums,
             files.getFirst().length,
             locations);
-    var row = new SegmentRow(bucket, "standard", key, writeId.toString(), 1, segment, CREATED);
+    var row = new SegmentRow(bucket, "standard", key, writeId.toString(), 1, segment, CREATED, null);
     return new StoredSegment(row, files);
   }
 
@@ -127,7 +127,8 @@ public record StoredSegment(SegmentRow row, List<byte[]> files) {
             row.versionId(),
             row.segmentsInVersion(),
             segment,
-            row.created());
+            row.created(),
+            row.names());
     return new StoredSegment(updated, files);
   }
 

@@ -5,11 +5,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Builds the indexes of a catalog that was too large for its migrations to do so. Until then,
-/// listings use the old index, and charts omit versions. An interrupted build starts again.
+/// listings use the old index, charts omit versions, and scans call shared data by its first name.
+/// An interrupted build starts again.
 public final class ListingIndexUpgrade {
   /// SQL condition: an index is missing.
   public static final String IS_DUE =
-      "(to_regclass('object_listed') IS NOT NULL OR to_regclass('version_time') IS NULL)";
+      "(to_regclass('object_listed') IS NOT NULL OR to_regclass('version_time') IS NULL"
+          + " OR to_regclass('version_data') IS NULL)";
 
   private static final Logger LOG = LoggerFactory.getLogger(ListingIndexUpgrade.class);
   private static final int TIMEOUT_SECONDS = 86_400;
@@ -39,6 +41,14 @@ public final class ListingIndexUpgrade {
             "CREATE INDEX CONCURRENTLY version_time_new ON version (bucket_id, coalesce(committed, created))"
                 + " WHERE (marker OR NOT null_version) AND coalesce(committed, created) IS NOT NULL");
         statement.execute("ALTER INDEX version_time_new RENAME TO version_time");
+      }
+      if (statement.executeQuery(lock + "to_regclass('version_data') IS NULL").next()) {
+        statement.execute("DROP INDEX CONCURRENTLY IF EXISTS version_data_new");
+        statement.execute(
+            "CREATE INDEX CONCURRENTLY version_data_new ON version"
+                + " (data_id, name_rank(deleted_seq, retained, noncurrent), key) WHERE data_id IS NOT NULL");
+        statement.execute(
+            "ALTER INDEX version_data_new RENAME TO version_data; SELECT recount_shared_data()");
       }
     } catch (SQLException e) {
       LOG.warn("Listing index not replaced, the next start tries again error={}", e.getMessage());

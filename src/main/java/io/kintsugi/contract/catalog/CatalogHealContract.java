@@ -216,6 +216,8 @@ public final class CatalogHealContract {
   /// @param attempt incremented by each claim; the fencing token for requests under this claim
   /// @param failures failed attempts since the last successful one, excluding claims lost to a
   ///   process exit
+  /// @param key a key that uses the segment
+  /// @param versionId the version that owns the segment, which may be a deleted one of another key
   /// @param knownDamage the reported damage; if empty, all shards must be verified first
   /// @param strategy the bucket's placement strategy; null means the pool's
   public record HealTask(

@@ -129,9 +129,10 @@ public final class CatalogScanContract {
     }
   }
 
-  /// A live segment and the object or upload that owns it.
+  /// A live segment and an object or upload that uses it.
   ///
   /// @param created when its version or part was committed
+  /// @param names the number of live versions that use it, or null unless there are several
   public record SegmentRow(
       String bucket,
       String bucketClass,
@@ -139,7 +140,12 @@ public final class CatalogScanContract {
       @Nullable String versionId,
       int segmentsInVersion,
       Segment segment,
-      Instant created) {}
+      Instant created,
+      @Nullable Integer names) {
+    public int countNames() {
+      return names == null ? 1 : names;
+    }
+  }
 
   /// Records that a scan checked an entire partition on these origins. Idempotent.
   ///

@@ -34,6 +34,8 @@ public final class CatalogScanSelectionContract {
   public static final RpcMethod<DescribeObjects, DescribedObjects> DESCRIBE_OBJECTS =
       new RpcMethod<>(
           "catalog.call.describe-objects.v1", DescribeObjects.class, DescribedObjects.class);
+  public static final RpcMethod<ListDataNames, DataNames> LIST_DATA_NAMES =
+      new RpcMethod<>("catalog.call.list-data-names.v1", ListDataNames.class, DataNames.class);
 
   /// Lists the 2,000 segments on an origin that were written or read in full longest ago.
   public static final RpcMethod<ListOldestSegments, OldestSegments> LIST_OLDEST_SEGMENTS =
@@ -142,7 +144,7 @@ public final class CatalogScanSelectionContract {
 
   public record DueUnit(String originId, String unit, Instant verified) {}
 
-  /// Looks up the object versions that own these segments.
+  /// Looks up an object version that uses each of these segments.
   public record DescribeObjects(List<String> writeIds) {
     public DescribeObjects {
       writeIds = List.copyOf(writeIds);
@@ -155,6 +157,26 @@ public final class CatalogScanSelectionContract {
   public record DescribedObjects(List<DescribedObject> objects) {
     public DescribedObjects {
       objects = List.copyOf(objects);
+    }
+  }
+
+  /// Lists up to 100 of the live versions that share a segment, current ones first.
+  ///
+  /// @param targets the keys to which the list is limited; empty for all
+  public record ListDataNames(String writeId, List<ScanTarget> targets) {
+    public ListDataNames {
+      targets = List.copyOf(targets);
+    }
+  }
+
+  public record DataName(String key, String versionId) {}
+
+  /// Some of the names of a segment.
+  ///
+  /// @param truncated whether it has more that the request covers
+  public record DataNames(List<DataName> names, boolean truncated) {
+    public DataNames {
+      names = List.copyOf(names);
     }
   }
 

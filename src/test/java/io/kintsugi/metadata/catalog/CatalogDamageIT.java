@@ -59,7 +59,9 @@ import java.io.RandomAccessFile;
 import java.sql.Connection;
 import java.time.Duration;
 import java.util.List;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -313,6 +315,96 @@ class CatalogDamageIT {
           catalog.expectFailure(
               CLASSIFY_ORPHANS, new ClassifyOrphans(epoch, "o0", null, 100, false)));
     }
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "live_references = 0",
+        "live_references = 2",
+        "live_references = 0, retained_references = 1"
+      })
+  void refusesSnapshotOfWrongReferenceCounts(String fault) {
+    try (var catalog = startWithSharedData()) {
+      CatalogSnapshots.take(catalog);
+      catalog.sql("UPDATE version SET %s WHERE data_id IS NULL".formatted(fault));
+
+      assertSnapshotRefused(catalog);
+      assertFenced(catalog, "miscounts the objects that share data");
+    }
+  }
+
+  @Test
+  void keepsDataThatALowCountHasReleasedAndTakesItBackInARebuild() {
+    try (var catalog = startWithSharedData()) {
+      catalog.sql("UPDATE version SET live_references = 0 WHERE data_id IS NULL");
+      catalog.sql("UPDATE segment SET live = false, deleted_at = now() - interval '1 day'");
+      long epoch = catalog.call(ACQUIRE_LEASE, new AcquireLease(GC_LEASE, "me")).epoch();
+      var retire = new RetireSegments(epoch, 10, false);
+      await()
+          .untilAsserted(() -> assertDamaged(catalog.expectFailure(RETIRE_SEGMENTS, retire)));
+      assertFenced(catalog, "a reference count is too low");
+      assertThat(catalog.sql("SELECT count(*) FROM garbage_shard")).isZero();
+
+      catalog.call(SET_FENCE, new SetFence(FenceCode.REBUILDING, "test", null));
+      catalog.call(FINISH_REBUILD, new FinishRebuild());
+      unfence(catalog);
+
+      assertThat(catalog.call(FIND_OBJECT, FIND).segments()).hasSize(1);
+      assertThat(BucketUsageAudit.countMismatches(catalog)).isZero();
+      assertThat(catalog.sql("SELECT accepted_missing_rows FROM cluster")).isZero();
+    }
+  }
+
+  @Test
+  void rebuildLowersNoReferenceCount() {
+    try (var catalog = startWithSharedData()) {
+      catalog.sql("DELETE FROM version WHERE data_id IS NOT NULL");
+      catalog.call(SET_FENCE, new SetFence(FenceCode.REBUILDING, "test", null));
+      catalog.call(FINISH_REBUILD, new FinishRebuild());
+
+      assertThat(catalog.sql("SELECT live_references FROM version")).isOne();
+    }
+  }
+
+  @Test
+  void concurrentCopiesAreNoDamage() {
+    try (var catalog = startWithSharedData()) {
+      var copies =
+          CompletableFuture.runAsync(
+              () -> IntStream.range(0, 100).forEach(_ -> copyOntoItself(catalog)),
+              Thread::startVirtualThread);
+      while (!copies.isDone()) {
+        assertThat(catalog.sql("SELECT count(*) FROM miscounted_data")).isZero();
+      }
+      copies.join();
+      CatalogSnapshots.take(catalog);
+    }
+  }
+
+  /// Returns a catalog whose object uses the data of a deleted version.
+  private CatalogFixture startWithSharedData() {
+    var catalog = startIntact();
+    copyOntoItself(catalog);
+    return catalog;
+  }
+
+  private static void copyOntoItself(CatalogFixture catalog) {
+    var source = catalog.call(FIND_OBJECT, FIND);
+    var id = UUID.randomUUID().toString().replace("-", "");
+    var copy = new ClientCopy(id, source.info(), WritePrecondition.NONE);
+    var version = new SharedVersion("key", source.versionId(), null, copy);
+    catalog.call(
+        CatalogRetainedContract.SHARE_VERSIONS, new ShareVersions("files", List.of(version), false));
+  }
+
+  /// The garbage page shows this failure.
+  private static void assertFenced(CatalogFixture catalog, String reason) {
+    var request = new CatalogGcContract.GetGarbageStats();
+    await()
+        .untilAsserted(() ->
+            assertThat(catalog.expectFailure(CatalogGcContract.GET_GARBAGE_STATS, request))
+                .hasMessageContainingAll("fenced", reason, "garbage collection has stopped"));
   }
 
   @Test

@@ -98,12 +98,14 @@ public final class CounterAudit {
         SELECT v.*, greatest(-1, (
                  SELECT min((SELECT count(DISTINCT shard_index) FROM copy c
                               WHERE c.write_id = s.write_id AND intact AND current AND NOT down) - k)
-                   FROM segment s WHERE owner_id = version_id AND live)) AS spare
+                   FROM segment s WHERE owner_id = version_id AND live)) AS spare,
+               greatest(1, (SELECT count(*) FROM version n WHERE n.deleted_seq IS NULL
+                               AND v.version_id IN (n.version_id, n.data_id))) AS names
           FROM version v WHERE holds_data(v)
       )
-      SELECT name, count(version_id), coalesce(sum(size_bytes), 0),
+      SELECT name, coalesce(sum(names), 0), coalesce(sum(size_bytes), 0),
              (SELECT coalesce(string_agg(spare || '=' || n, ', ' ORDER BY spare::text), '') FROM (
-                SELECT spare, count(*) AS n FROM live WHERE bucket_id = b.bucket_id GROUP BY 1) x),
+                SELECT spare, sum(names) AS n FROM live WHERE bucket_id = b.bucket_id GROUP BY 1) x),
              (SELECT coalesce(string_agg(DISTINCT origin_id, ', ' ORDER BY origin_id), '')
                 FROM copy JOIN live ON version_id = owner_id
                WHERE bucket_id = b.bucket_id AND intact AND down),

@@ -35,6 +35,7 @@ import io.kintsugi.contract.catalog.CatalogGcContract.RetireSegments;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.CreateHealRequest;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
+import io.kintsugi.contract.catalog.CatalogPackContract;
 import io.kintsugi.contract.catalog.CatalogRetainedContract;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ClientCopy;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.MakeUndoable;
@@ -44,7 +45,11 @@ import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareOutcome;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareResult;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
+import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.DataName;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.DataNames;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.ListDataNames;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.ListRange;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.SegmentSource;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.SplitSegments;
@@ -349,6 +354,75 @@ class RetainedVersionIT {
         new CreateHealRequest(bucket, "k", null, Priority.HIGH, HealMode.ON_DEMAND, 0, 10));
     assertThat(catalog.sql("SELECT count(*) FROM heal_task WHERE write_id = '" + owner + "'"))
         .isOne();
+  }
+
+  @Test
+  void reportsNameAndCountEveryLiveVersionOfSharedData() {
+    setVersioning(catalog, bucket, "Enabled");
+    var owner = put("k");
+    var older = idOf(share(sharing("k", owner, owner, false)));
+    var newest = idOf(share(sharing("k", owner, older, false)));
+    delete("k", owner);
+
+    assertThat(listNames(owner).names()).map(DataName::versionId).containsExactly(newest, older);
+    var row = findShards(owner);
+    assertThat(row.versionId()).isEqualTo(newest);
+    assertThat(row.countNames()).isEqualTo(2);
+    assertThat(countReportedObjects()).isEqualTo(2);
+
+    delete("k", older);
+    delete("k", newest);
+    assertThat(listNames(owner).names()).as("retained versions").hasSize(3);
+    assertThat(countReportedObjects()).isOne();
+    catalog.call(
+        CatalogHealContract.CREATE_HEAL_REQUEST,
+        new CreateHealRequest(bucket, "k", older, Priority.HIGH, HealMode.ON_DEMAND, 0, 10));
+  }
+
+  @Test
+  void namingDataReadsFewOfItsManyNames() {
+    var owner = put("k");
+    share(sharing("k", owner, owner, false));
+    catalog.sql(
+        """
+        INSERT INTO version (version_id, bucket_id, key, seq, size_bytes, etag, headers, metadata,
+                             created, segments, part_sizes, data_id, deleted_seq)
+        SELECT gen_random_uuid(), bucket_id, 'name-' || n, seq, 0, '', '{}', '{}', now(), 1, '{}',
+               version_id, nullif(n %% 2, 0)
+          FROM version, generate_series(1, 10000) n WHERE version_id = '%s'
+        """
+            .formatted(owner));
+
+    long rows =
+        catalog.rowsRead(
+            "version",
+            () -> {
+              assertThat(findShards(owner).key()).isEqualTo("k");
+              assertThat(listNames(owner).truncated()).isTrue();
+              assertThat(listNames(owner, new ScanTarget(bucket, "name-9998", null, null)).names())
+                  .map(DataName::key)
+                  .containsExactly("name-9998");
+            });
+
+    catalog.sql("DELETE FROM version WHERE key LIKE 'name-%'");
+    assertThat(rows).isLessThan(500);
+  }
+
+  private static DataNames listNames(String writeId, ScanTarget... targets) {
+    return catalog.call(
+        CatalogScanSelectionContract.LIST_DATA_NAMES, new ListDataNames(writeId, List.of(targets)));
+  }
+
+  private static SegmentRow findShards(String writeId) {
+    var request = new CatalogPackContract.FindShards(List.of(writeId));
+    return catalog.call(CatalogPackContract.FIND_SHARDS, request).segments().getFirst();
+  }
+
+  private long countReportedObjects() {
+    return catalog.freshDurability().buckets().stream()
+        .filter(report -> report.bucket().equals(bucket))
+        .mapToLong(CatalogContract.BucketDurability::objects)
+        .sum();
   }
 
   @Test

@@ -87,7 +87,7 @@ final class OriginPartitionScanTask implements ScanTask {
     }
     var counters =
         new ScanCounters(
-            objects.size(),
+            objects.stream().mapToLong(SegmentRow::countNames).sum(),
             bytes,
             reader == null ? 0 : reader.readBytes(),
             0,

@@ -4,9 +4,11 @@ import io.kintsugi.contract.catalog.CatalogPackContract;
 import io.kintsugi.contract.catalog.CatalogPackContract.ListRecords;
 import io.kintsugi.contract.catalog.CatalogPackContract.RecordRow;
 import io.kintsugi.contract.catalog.CatalogPackContract.RecordRows;
+import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.model.shard.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract.ExpectedRecord;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.format.StoragePaths;
 import io.kintsugi.maintenance.scan.task.DamageClassifier.SegmentAssessment;
 import io.vertx.core.Future;
@@ -178,22 +180,23 @@ final class PackScanTask implements ScanTask {
     return segmentChecker
         .assess(List.copyOf(suspects), findings)
         .compose(assessments -> context.reportDamage(assessments).map(assessments))
-        .map(assessments -> {
-          assessments.forEach(this::recordIssues);
-          return null;
-        });
+        .compose(assessments ->
+            SequentialFutures.forEach(
+                assessments,
+                segment ->
+                    context.listIssues(segment).map(issues -> recordIssues(segment, issues))));
   }
 
   /// Every pack with a damaged copy records the issue, because the other packs may have been
   /// scanned before the damage occurred. The catalog deduplicates. Only the pack of the first
   /// damaged copy counts and publishes it.
-  private void recordIssues(SegmentAssessment assessment) {
-    var issues = ScanIssueFactory.forSegment(assessment, context.env().clock().instant());
+  private List<Issue> recordIssues(SegmentAssessment assessment, List<Issue> issues) {
     context.issueSink().accept(issues);
     if (unit.equals(SegmentChecker.firstDamagedPack(assessment))) {
       context.publish(issues);
       counters = counters.plus(new ScanCounters(0, 0, 0, issues.size(), 0, List.of()));
     }
+    return issues;
   }
 
   /// Origins report only unhealthy records.

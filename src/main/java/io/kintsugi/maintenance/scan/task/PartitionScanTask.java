@@ -31,6 +31,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.BiPredicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Scans one partition (a directory of shard files) across all origins: reads its catalog rows,
@@ -130,7 +131,7 @@ final class PartitionScanTask implements ScanTask {
       if (inScope.contains(segment.writeId()) && isCountedInPartition(row)) {
         long shards = segment.locations().stream().filter(at -> checked.test(segment, at)).count();
         double share = (double) shards / Math.max(1, segment.locations().size());
-        objects += countsAsObject(row) ? share : 0;
+        objects += countsAsObject(row) ? share * row.countNames() : 0;
         bytes += share * segment.sizeBytes();
       }
     }
@@ -185,7 +186,7 @@ final class PartitionScanTask implements ScanTask {
         ? verifyAndReport()
         : context
             .reportDamage(assessments)
-            .map(_ -> summarize(assessments, writeIdsInScope(), List.of()));
+            .compose(_ -> summarize(assessments, writeIdsInScope(), List.of()));
   }
 
   /// For the severity of an issue, the shards on disks that are present count as intact.
@@ -295,7 +296,7 @@ final class PartitionScanTask implements ScanTask {
                 .compose(_ -> context.reportDamage(confirmed))
                 .compose(_ -> recordCoverage(confirmed))
                 .compose(_ -> findOrphans())
-                .map(orphans -> summarize(confirmed, inScope, orphans)));
+                .compose(orphans -> summarize(confirmed, inScope, orphans)));
   }
 
   private Set<String> writeIdsInScope() {
@@ -304,7 +305,7 @@ final class PartitionScanTask implements ScanTask {
     for (var row : rows) {
       if (spec.includes(row) && (objectsLeft == null || objects < objectsLeft)) {
         inScope.add(row.segment().writeId());
-        objects += countsAsObject(row) ? 1 : 0;
+        objects += countsAsObject(row) ? row.countNames() : 0;
       }
     }
     return inScope;
@@ -431,25 +432,30 @@ final class PartitionScanTask implements ScanTask {
     return done.map(_ -> ScanIssueFactory.forOrphans(orphans, env.clock().instant()));
   }
 
-  private Outcome summarize(
+  private Future<Outcome> summarize(
       List<SegmentAssessment> assessments, Set<String> inScope, List<Issue> orphans) {
-    var issues = new ArrayList<Issue>();
+    var selected =
+        assessments.stream()
+            .filter(segment -> inScope.contains(segment.row().segment().writeId()))
+            .toList();
+    return context
+        .listIssues(selected)
+        .map(found -> toOutcome(selected, Stream.concat(found.stream(), orphans.stream()).toList()));
+  }
+
+  private Outcome toOutcome(List<SegmentAssessment> assessments, List<Issue> issues) {
     long objects = 0;
     long bytes = 0;
     var unreachable = new ArrayList<String>();
     for (var segment : assessments) {
-      if (inScope.contains(segment.row().segment().writeId())) {
-        issues.addAll(ScanIssueFactory.forSegment(segment, env.clock().instant()));
-        objects += countsAsObject(segment.row()) ? 1 : 0;
-        bytes += isCountedInPartition(segment.row()) ? segment.row().segment().sizeBytes() : 0;
-        unreachable.addAll(segment.inconclusiveOrigins());
-      }
+      objects += countsAsObject(segment.row()) ? segment.row().countNames() : 0;
+      bytes += isCountedInPartition(segment.row()) ? segment.row().segment().sizeBytes() : 0;
+      unreachable.addAll(segment.inconclusiveOrigins());
     }
-    issues.addAll(orphans);
     context.publishDiscovered(
         assessments.stream()
             .map(SegmentAssessment::row)
-            .filter(row -> countsAsObject(row) && inScope.contains(row.segment().writeId()))
+            .filter(PartitionScanTask::countsAsObject)
             .toList());
     context.publish(issues);
     var unreachableOrigins = unreachable.stream().distinct().sorted().toList();

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.DataNames;
 import io.kintsugi.contract.model.scan.IssueType;
 import io.kintsugi.contract.model.scan.Severity;
 import io.kintsugi.contract.model.shard.ErasureLayout;
@@ -49,6 +50,36 @@ final class ScanIssueFactory {
       }
     }
     return issues;
+  }
+
+  /// Repeats the issues of a shared segment for each of its names, if it has any.
+  ///
+  /// @param total the number of its names, including those that are not listed
+  static List<Issue> forNames(List<Issue> issues, DataNames listed, int total) {
+    if (listed.names().isEmpty()) {
+      return issues;
+    }
+    var note =
+        listed.truncated()
+            ? "; %d objects share this data, of which %d are listed"
+                .formatted(total, listed.names().size())
+            : "";
+    var repeated = new ArrayList<Issue>();
+    for (var name : listed.names()) {
+      for (var issue : issues) {
+        repeated.add(
+            new Issue(
+                issue.type(),
+                issue.severity(),
+                issue.bucket(),
+                name.key(),
+                name.versionId(),
+                issue.writeId(),
+                issue.description() + note,
+                issue.detected()));
+      }
+    }
+    return repeated;
   }
 
   private static final List<IssueType> DAMAGE_TYPES =

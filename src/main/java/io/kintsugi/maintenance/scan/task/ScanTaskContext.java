@@ -12,11 +12,14 @@ import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListShards;
 import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
 import io.kintsugi.contract.catalog.CatalogScanContract.ShardRows;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.ListDataNames;
 import io.kintsugi.contract.maintenance.HealContract;
 import io.kintsugi.contract.maintenance.HealContract.DamageReported;
 import io.kintsugi.contract.maintenance.ScanContract;
 import io.kintsugi.contract.maintenance.ScanContract.IssueFound;
 import io.kintsugi.contract.model.heal.HealCause;
+import io.kintsugi.contract.model.scan.ScanSelection;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -34,6 +37,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -147,15 +151,35 @@ public record ScanTaskContext(
   /// Reports the damage of the segments, publishes their issues and returns them.
   Future<List<Issue>> reportIssues(List<SegmentAssessment> assessments) {
     return reportDamage(assessments)
-        .map(_ -> {
-          var now = env.clock().instant();
-          var issues =
-              assessments.stream()
-                  .flatMap(segment -> ScanIssueFactory.forSegment(segment, now).stream())
-                  .toList();
+        .compose(_ -> listIssues(assessments))
+        .map(issues -> {
           publish(issues);
           return issues;
         });
+  }
+
+  /// Returns the issues of the segments, for each object in the scan's scope that uses them.
+  Future<List<Issue>> listIssues(List<SegmentAssessment> assessments) {
+    var issues = new ArrayList<Issue>();
+    return SequentialFutures.forEach(
+            assessments, segment -> listIssues(segment).map(issues::addAll))
+        .map(_ -> issues);
+  }
+
+  Future<List<Issue>> listIssues(SegmentAssessment assessment) {
+    var row = assessment.row();
+    var issues = ScanIssueFactory.forSegment(assessment, env.clock().instant());
+    if (issues.isEmpty() || row.names() == null) {
+      return Future.succeededFuture(issues);
+    }
+    var targets =
+        Objects.requireNonNullElse(spec.selection(), ScanSelection.NONE).targets().stream()
+            .filter(target -> target.bucket().equals(row.bucket()))
+            .toList();
+    return request(
+            CatalogScanSelectionContract.LIST_DATA_NAMES,
+            new ListDataNames(row.segment().writeId(), targets))
+        .map(names -> ScanIssueFactory.forNames(issues, names, row.countNames()));
   }
 
   /// Stores per-origin corruption counts. Quick checks read no data and store none.

@@ -65,7 +65,7 @@ final class DurabilityCalculation {
       SELECT group_id, bucket_id, placement_ids, versions, size_bytes
         FROM (SELECT *, sum(cardinality(placement_ids)) OVER (ORDER BY group_id ROWS UNBOUNDED PRECEDING)
                           - cardinality(placement_ids) AS before
-                FROM version_count WHERE group_id > $1 ORDER BY group_id LIMIT $2) page
+                FROM object_count WHERE group_id > $1 ORDER BY group_id LIMIT $2) page
        WHERE before < $2 ORDER BY group_id
       """;
 

@@ -101,6 +101,7 @@ final class RecountStatement {
          GROUP BY owner_id, placement HAVING sum(n) > 0
       ), current AS MATERIALIZED (
         SELECT h.*, v.bucket_id, coalesce(v.size_bytes, 0) AS size_bytes,
+               coalesce(v.names - 1, 0) AS extra_names,
                md5(int4send(v.bucket_id) || array_send(live_ids))::uuid AS group_id
           FROM (SELECT owner_id,
                        coalesce(array_agg(placement_id) FILTER (WHERE live), '{}') AS live_ids,
@@ -114,21 +115,22 @@ final class RecountStatement {
                         ORDER BY owner_id, placement_id) sorted
                  GROUP BY owner_id) h
           LEFT JOIN LATERAL (
-            SELECT bucket_id, size_bytes FROM version d
+            SELECT bucket_id, size_bytes, count_names(d) AS names FROM version d
              WHERE version_id = h.owner_id AND holds_data(d) OFFSET 0) v ON true
       ), removed_owners AS (
         DELETE FROM counted_owner WHERE owner_id = ANY (ARRAY(
           SELECT owner_id FROM current WHERE bucket_id IS NULL AND placement_ids = '{}'))
       ), saved_owners AS (
         INSERT INTO counted_owner (owner_id, size_bytes, verified, group_id, bucket_id,
-                                   placement_ids, segments, shard_bytes)
+                                   placement_ids, segments, shard_bytes, extra_names)
         SELECT owner_id, size_bytes, written, group_id, bucket_id,
-               placement_ids, segments, shard_bytes
+               placement_ids, segments, shard_bytes, extra_names
           FROM current WHERE bucket_id IS NOT NULL OR placement_ids <> '{}'
         ON CONFLICT (owner_id) DO UPDATE SET verified = excluded.verified,
           size_bytes = excluded.size_bytes, group_id = excluded.group_id,
           bucket_id = excluded.bucket_id, placement_ids = excluded.placement_ids,
-          segments = excluded.segments, shard_bytes = excluded.shard_bytes
+          segments = excluded.segments, shard_bytes = excluded.shard_bytes,
+          extra_names = excluded.extra_names
       ), placement_total AS MATERIALIZED (
         SELECT d.placement_id, coalesce(c.placement, d.placement) AS placement,
                d.segments + coalesce(c.segments, 0) AS segments,

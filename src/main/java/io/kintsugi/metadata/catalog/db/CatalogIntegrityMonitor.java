@@ -205,7 +205,10 @@ public final class CatalogIntegrityMonitor {
         .compose(_ -> MissingRowQuery.run(db))
         .compose(result -> {
           if (result.missingRows() > 0) {
-            return db.reportDamage("the catalog has lost rows of buckets, objects or shards");
+            return db.reportDamage(
+                result.miscounted()
+                    ? "the catalog has lost rows or miscounts the objects that share data, so garbage collection has stopped"
+                    : "the catalog has lost rows of buckets, objects or shards");
           }
           comparedHorizon = result.horizon();
           comparisonDuration = Duration.ofNanos(env.nanos() - startNanos);

@@ -4,8 +4,8 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 
 /// Finds lost rows by comparing the tables that describe an object: usage counters with buckets and
-/// versions, versions with keys and segments, segments with shard locations, and tables with the
-/// second copies of their keys.
+/// versions, versions with keys and segments, reference counts with references, segments with shard
+/// locations, and tables with the second copies of their keys.
 ///
 /// Unlike the index entries of lost rows, which VACUUM removes in time, this evidence lasts as long
 /// as the object does.
@@ -31,11 +31,7 @@ public final class MissingRowQuery {
           UNION ALL SELECT version_id, -1 FROM object
           UNION ALL SELECT version_id, -1 FROM retained_version
         ) keys(id, n) GROUP BY id HAVING sum(n) <> 0
-        UNION ALL SELECT FROM (
-          SELECT coalesce(data_id, version_id), (retained OR deleted_seq IS NULL)::int
-                 - coalesce(live_references + retained_references, 0)
-            FROM version WHERE data_id IS NOT NULL OR live_references IS NOT NULL
-        ) shared(id, n) GROUP BY id HAVING sum(n) <> 0
+        UNION ALL SELECT FROM miscounted_data
         UNION ALL SELECT FROM (
           SELECT version_id, segments FROM version v WHERE holds_data(v)
           UNION ALL SELECT part_id, segments FROM part
@@ -56,14 +52,22 @@ public final class MissingRowQuery {
       """;
 
   /// The tables do not agree while a rebuild loads them.
-  private static final String FIND =
-      "SELECT CASE WHEN EXISTS (SELECT FROM rebuild) THEN 0 ELSE (%s) - coalesce((SELECT accepted_missing_rows FROM cluster), 0) END, pg_snapshot_xmin(pg_current_snapshot())::text::bigint"
+  private static final String COUNT_UNACCEPTED =
+      "SELECT CASE WHEN EXISTS (SELECT FROM rebuild) THEN 0 ELSE (%s) - coalesce((SELECT accepted_missing_rows FROM cluster), 0) END AS missing"
           .formatted(COUNT);
+
+  private static final String FIND =
+      """
+      SELECT missing, missing > 0 AND EXISTS (TABLE miscounted_data),
+             pg_snapshot_xmin(pg_current_snapshot())::text::bigint FROM (%s OFFSET 0) counted
+      """
+          .formatted(COUNT_UNACCEPTED);
 
   /// The result of a comparison.
   ///
+  /// @param miscounted whether a reference count is among what is wrong
   /// @param horizon all transactions with a lower id had ended before it began
-  record Result(long missingRows, long horizon) {}
+  record Result(long missingRows, boolean miscounted, long horizon) {}
 
   private MissingRowQuery() {}
 
@@ -71,7 +75,7 @@ public final class MissingRowQuery {
     return db.inTransaction(
             tx -> tx.query(READ_TABLES_ONLY).execute().compose(_ -> Database.run(tx, FIND)))
         .map(rows -> rows.iterator().next())
-        .map(row -> new Result(row.getLong(0), row.getLong(1)));
+        .map(row -> new Result(row.getLong(0), row.getBoolean(1), row.getLong(2)));
   }
 
   /// Accepts what is missing at the end of a rebuild, since another would not restore it either.

@@ -188,7 +188,8 @@ public final class GarbageShardRepository {
     if (ids.length == 0) {
       return Future.succeededFuture(0L);
     }
-    return Database.run(tx, RETIRE, (Object) ids)
+    return Database.run(tx, "SELECT require_unreferenced($1::uuid[])", (Object) ids)
+        .compose(_ -> Database.run(tx, RETIRE, (Object) ids))
         .onSuccess(_ -> CrashPoint.RETIRE_COMMITTING.hit())
         .map((long) ids.length);
   }

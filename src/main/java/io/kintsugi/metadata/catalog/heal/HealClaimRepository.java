@@ -137,10 +137,11 @@ public final class HealClaimRepository {
 
   private static final String TASKS =
       "SELECT t.task_id, t.attempt, t.failures, t.priority, t.mode, t.cause, bucket_label(b) AS bucket,"
-          + " b.strategy, coalesce(v.key, u.key) AS key, v.version_id, "
+          + " b.strategy, coalesce(n.key, v.key, u.key) AS key, v.version_id, "
           + SegmentRowMapper.COLUMNS
           + " FROM heal_task t JOIN segment s ON s.write_id = t.write_id AND s.live"
           + SegmentSql.JOIN_OWNERS
+          + SegmentSql.JOIN_NAME
           + " JOIN location l ON l.write_id = s.write_id WHERE t.task_id = ANY($1::bigint[])"
           + " ORDER BY t.redundancy, t.priority DESC, t.created, t.task_id, l.shard_index";
 
@@ -158,7 +159,8 @@ public final class HealClaimRepository {
   /// Filters by status (`$2`). A failed task is always retried, so it counts as queued.
   private static final String LIST =
       """
-      SELECT t.*, bucket_label(b) AS bucket, coalesce(v.key, u.key) AS key, v.version_id
+      SELECT t.*, bucket_label(b) AS bucket, coalesce(n.key, v.key, u.key) AS key,
+             coalesce(n.version_id, v.version_id) AS version_id
         FROM (SELECT *, CASE WHEN state = 'done' AND outcome = 'gone' THEN 'Cancelled'
                              WHEN state = 'done' THEN 'Completed'
                              WHEN owner IS NOT NULL AND lease_until >= now() THEN 'Running'
@@ -168,6 +170,7 @@ public final class HealClaimRepository {
         JOIN segment s ON s.write_id = t.write_id
       """
           + SegmentSql.JOIN_OWNERS
+          + SegmentSql.JOIN_NAME
           + " WHERE ($2::text IS NULL OR t.status = $2)";
 
   /// Claims are not indexed, but are made at the head of one of these three queues.

@@ -35,7 +35,8 @@ public final class HealRequestCreator {
           + " AND NOT o.null_version THEN (SELECT p.version_id FROM version p WHERE p.bucket_id ="
           + " b.bucket_id AND p.key = $2 AND p.noncurrent AND p.null_version) ELSE"
           + " coalesce($3::uuid, o.version_id) END AND v.bucket_id = b.bucket_id AND v.key = $2 AND"
-          + " (v.deleted_seq IS NULL OR holds_data(v)) AND NOT v.marker WHERE b.name = $1";
+          + " (v.deleted_seq IS NULL OR v.retained OR holds_data(v)) AND NOT v.marker"
+          + " WHERE b.name = $1";
 
   private static final String LOCK_SEGMENTS =
       """

@@ -1,6 +1,6 @@
 package io.kintsugi.metadata.catalog.object;
 
-/// SQL fragments that relate a segment to its bucket.
+/// SQL fragments that relate a segment to its bucket and its name.
 public final class SegmentSql {
   /// Joins segment `s` to its bucket `b`, through its version or its upload.
   public static final String JOIN_OWNERS =
@@ -8,6 +8,11 @@ public final class SegmentSql {
           + " LEFT JOIN part p ON p.part_id = s.owner_id"
           + " LEFT JOIN upload u ON u.upload_id = p.upload_id"
           + " JOIN bucket b ON b.bucket_id = coalesce(v.bucket_id, u.bucket_id)";
+
+  /// Joins version `v`, if its data is shared, to the version `n` by which reports call that data.
+  public static final String JOIN_NAME =
+      " LEFT JOIN LATERAL (SELECT * FROM data_names(v.version_id, 1)"
+          + " WHERE v.live_references IS NOT NULL OFFSET 0) n ON true";
 
   /// SQL condition: segment `c` is in a bucket with the Replicated strategy.
   public static final String IN_REPLICATED_BUCKET =

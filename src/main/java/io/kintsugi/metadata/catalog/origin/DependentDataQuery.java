@@ -30,7 +30,7 @@ final class DependentDataQuery {
                  AND bool_or(origin_id = ANY($1::text[]) AND NOT damaged)
                  AND count(DISTINCT shard) FILTER (WHERE stays AND NOT damaged) < k))
       )
-      SELECT (SELECT coalesce(sum(versions), 0)::bigint FROM version_count WHERE group_id IN (
+      SELECT (SELECT coalesce(sum(versions), 0)::bigint FROM object_count WHERE group_id IN (
                 SELECT group_id FROM version_count, unnest(placement_ids) AS placement_id
                   JOIN dependent USING (placement_id))),
              (SELECT coalesce(sum(segments), 0)::bigint FROM dependent)

@@ -151,13 +151,14 @@ public final class CatalogRebuildRepository {
 
   private static final String COUNT_UNREADABLE =
       """
-      SELECT count(DISTINCT s.owner_id) FROM segment s
+      SELECT coalesce(sum(names), 0)::bigint FROM (
+      SELECT DISTINCT s.owner_id, count_names(v) AS names FROM segment s
         JOIN version v ON v.version_id = s.owner_id AND holds_data(v)
         LEFT JOIN (SELECT l.write_id, count(DISTINCT l.shard_index) AS shards
                      FROM location l JOIN origin o USING (origin_id)
                     WHERE NOT l.origin_id = ANY($1::text[]) AND %s
                     GROUP BY l.write_id) available USING (write_id)
-       WHERE s.live AND s.size_bytes > 0 AND coalesce(available.shards, 0) < s.k
+       WHERE s.live AND s.size_bytes > 0 AND coalesce(available.shards, 0) < s.k) unreadable
       """
           .formatted(OriginOutageRepository.IS_VALID_LOCATION);
 
@@ -338,6 +339,7 @@ public final class CatalogRebuildRepository {
                             .execute(),
                         Database.run(tx, "SELECT restore_trusted_clock()"),
                         Database.run(tx, CLOSE_SESSIONS),
+                        Database.run(tx, "SELECT restore_references()"),
                         BucketUsageCounters.recount(tx),
                         Database.run(tx, "SELECT rebuild_retention_state()"),
                         Database.run(tx, "SELECT close_earlier_restores()"),

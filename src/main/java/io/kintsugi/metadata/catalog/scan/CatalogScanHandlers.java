@@ -36,6 +36,7 @@ public final class CatalogScanHandlers {
         new UnitHistoryRepository(databases.counts())::listOldestSegments);
     var ranges = new SegmentRangeRepository(databases.general());
     dispatcher.handle(CatalogScanSelectionContract.DESCRIBE_OBJECTS, CHECK_FENCE, ranges::describe);
+    dispatcher.handle(CatalogScanSelectionContract.LIST_DATA_NAMES, CHECK_FENCE, ranges::listNames);
     dispatcher.handle(CatalogScanSelectionContract.SPLIT_SEGMENTS, CHECK_FENCE, ranges::split);
     dispatcher.handle(CatalogScanSelectionContract.LIST_SEGMENT_RANGE, CHECK_FENCE, ranges::list);
     dispatcher.handle(

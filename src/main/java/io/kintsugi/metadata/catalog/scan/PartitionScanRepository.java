@@ -79,12 +79,14 @@ public final class PartitionScanRepository {
 
   private static final String SELECT_SEGMENTS =
       "SELECT coalesce(b.name, b.deleted_name) AS bucket, b.class,"
-          + " coalesce(v.key, u.key) AS key, v.version_id,"
+          + " coalesce(n.key, v.key, u.key) AS key, coalesce(n.version_id, v.version_id) AS version_id,"
+          + " nullif(count_names(v), 1) AS names,"
           + " coalesce(v.segments, p.segments) AS segments, s.created, "
           + SegmentRowMapper.COLUMNS;
 
   private static final String JOIN_LOCATIONS =
       SegmentSql.JOIN_OWNERS
+          + SegmentSql.JOIN_NAME
           + " JOIN location l ON l.write_id = s.write_id ORDER BY s.write_id, l.shard_index";
 
   private static final String SHARDS =
@@ -164,7 +166,8 @@ public final class PartitionScanRepository {
               SqlRows.hexOrNull(row, "version_id"),
               row.getInteger("segments"),
               withoutDeferredShards(requireNonNull(segments.get(owner.getKey()))),
-              row.getOffsetDateTime("created").toInstant()));
+              row.getOffsetDateTime("created").toInstant(),
+              row.getInteger("names")));
     }
     return new ShardRows(page, null);
   }

@@ -1,8 +1,11 @@
 package io.kintsugi.metadata.catalog.scan;
 
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.DataName;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.DataNames;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.DescribeObjects;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.DescribedObject;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.DescribedObjects;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.ListDataNames;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.ListRange;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.RecordSegmentsVerified;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.SegmentIds;
@@ -36,6 +39,7 @@ import org.jspecify.annotations.Nullable;
 public final class SegmentRangeRepository {
   private static final int ROWS_PER_SPLIT = 50_000;
   private static final int IDS_PER_PAGE = 1_100;
+  private static final int MAX_NAMES = 100;
   private static final int TIME_DIGITS = 19;
   private static final UUID MIN_UUID = new UUID(0, 0);
 
@@ -131,9 +135,19 @@ public final class SegmentRangeRepository {
 
   private static final String DESCRIBE =
       """
-      SELECT bucket_label(b) AS name, v.key, v.version_id, v.null_version, v.size_bytes, v.etag, v.created
-        FROM segment s JOIN version v ON v.version_id = s.owner_id JOIN bucket b USING (bucket_id)
+      SELECT bucket_label(b) AS name, coalesce(n.key, v.key), coalesce(n.version_id, v.version_id),
+             coalesce(n.null_version, v.null_version), v.size_bytes, coalesce(n.etag, v.etag),
+             coalesce(n.created, v.created)
+        FROM segment s JOIN version v ON v.version_id = s.owner_id JOIN bucket b USING (bucket_id) %s
        WHERE s.write_id = ANY($1::uuid[])
+      """
+          .formatted(SegmentSql.JOIN_NAME);
+
+  private static final String LIST_NAMES =
+      """
+      SELECT n.key, n.version_id FROM unnest($2::text[], $3::text[]) AS target(first_key, last_key),
+             data_names((SELECT owner_id FROM segment WHERE write_id = $1), $4, first_key, last_key) n
+       LIMIT 10 * $4
       """;
 
   private record ChangePosition(OffsetDateTime created, UUID writeId) {
@@ -162,7 +176,6 @@ public final class SegmentRangeRepository {
       return split(SPLIT_CHANGES, after.created(), after.writeId(), (long) ROWS_PER_SPLIT);
     }
     var first = firstKey(target);
-    var last = target.object() == null ? first + MAX_KEY : first;
     if (!SqlIds.isStorable(target.bucket() + first + target.versionId())) {
       return Future.succeededFuture(new SegmentRanges(List.of(), false));
     }
@@ -171,7 +184,7 @@ public final class SegmentRangeRepository {
         target.bucket(),
         first,
         request.after(),
-        last,
+        lastKey(target),
         target.versionId(),
         (long) ROWS_PER_SPLIT);
   }
@@ -189,6 +202,31 @@ public final class SegmentRangeRepository {
   private static String firstKey(ScanTarget target) {
     return Objects.requireNonNullElse(
         target.object(), Objects.requireNonNullElse(target.prefix(), ""));
+  }
+
+  private static String lastKey(ScanTarget target) {
+    return target.object() == null ? firstKey(target) + MAX_KEY : firstKey(target);
+  }
+
+  public Future<DataNames> listNames(ListDataNames request) {
+    var targets =
+        request.targets().isEmpty()
+            ? List.of(new ScanTarget("", null, null, null))
+            : request.targets().stream().filter(one -> SqlIds.isStorable(firstKey(one))).toList();
+    return db.query(
+            LIST_NAMES,
+            SqlIds.uuid(request.writeId()),
+            targets.stream().map(SegmentRangeRepository::firstKey).toArray(String[]::new),
+            targets.stream().map(SegmentRangeRepository::lastKey).toArray(String[]::new),
+            MAX_NAMES + 1)
+        .map(rows -> {
+          var names =
+              rows.stream()
+                  .map(row -> new DataName(row.getString(0), SqlIds.hex(row.getUUID(1))))
+                  .distinct()
+                  .toList();
+          return new DataNames(names.stream().limit(MAX_NAMES).toList(), names.size() > MAX_NAMES);
+        });
   }
 
   public Future<SegmentIds> list(ListRange request) {
