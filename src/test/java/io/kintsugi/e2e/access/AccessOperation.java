@@ -6,6 +6,7 @@ package io.kintsugi.e2e.access;
 /// that it has happened, and checks access. [ObjectAccessSteps#restoreObjects] is a short example.
 enum AccessOperation {
   REPLICATE(Needs.LINK, SiteAccessSteps::replicate),
+  REPLICATE_RENAMES(Needs.LINK, SiteAccessSteps::replicateRenames),
   CHANGE_USER_ON_PRIMARY(Needs.LINK, SiteAccessSteps::changeUserOnPrimary),
   REUSE_BUCKET_NAME_ON_PRIMARY(Needs.LINK, SiteAccessSteps::reuseBucketName),
   SWITCH_SITES(Needs.OWN_LINK, SiteAccessSteps::switchAsPlanned),
@@ -15,6 +16,8 @@ enum AccessOperation {
 
   COPY_ONTO_ITSELF(Needs.NODE, ObjectAccessSteps::copyOntoItself),
   COPY_TO_ANOTHER_KEY(Needs.NODE, ObjectAccessSteps::copyToAnotherKey),
+  COPY_IN_PARTS(Needs.NODE, ObjectAccessSteps::copyInParts),
+  RENAME(Needs.NODE, ObjectAccessSteps::rename),
   RESTORE_OBJECTS(Needs.NODE, ObjectAccessSteps::restoreObjects),
   RESTORE_BUCKET(Needs.NODE, ObjectAccessSteps::restoreBuckets),
   RESTORE_BUCKET_UNDER_ANOTHER_NAME(Needs.NODE, ObjectAccessSteps::restoreBucketsUnderOtherNames),
@@ -27,6 +30,7 @@ enum AccessOperation {
   IMPORT_FROM_MINIO(Needs.NODE, IdentityAccessSteps::importFromMinio),
   RELOAD(Needs.NODE, NodeAccessSteps::reload),
 
+  REBUILD_AFTER_RENAMES(Needs.OWN_NODE, NodeAccessSteps::rebuildAfterRenames),
   RESTORE_BACKUP(Needs.OWN_NODE, NodeAccessSteps::restoreBackup),
   REBUILD_CATALOG(Needs.OWN_NODE, NodeAccessSteps::rebuildCatalog);
 

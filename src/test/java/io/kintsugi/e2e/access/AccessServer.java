@@ -259,7 +259,7 @@ record AccessServer(String name, String s3Url, String restUrl, S3Key admin, Http
     return new Response(response.statusCode(), response.body());
   }
 
-  private static String element(String xml, String name) {
+  static String element(String xml, String name) {
     int start = xml.indexOf("<" + name + ">");
     return start < 0 ? "" : xml.substring(start + name.length() + 2, xml.indexOf("</", start));
   }

@@ -35,6 +35,7 @@ final class AccessWorld {
   private final Set<AccessCredential> revoked = new LinkedHashSet<>();
   private final Set<AccessCredential> newcomers = new HashSet<>();
   private final Map<String, String> contentByEtag = new HashMap<>();
+  private String padding = "";
 
   AccessWorld(String prefix, Random random) {
     this.prefix = prefix;
@@ -153,8 +154,13 @@ final class AccessWorld {
   /// Writes content that no other object has.
   void putObject(AccessServer server, String path, String... headers) throws Exception {
     var content = "write %d, to %s".formatted(contentByEtag.size(), path);
-    contentByEtag.put(AccessServer.etagOf(content), content);
-    server.s3AsAdmin("PUT", path, content, headers);
+    contentByEtag.put(AccessServer.etagOf(content + padding), content);
+    server.s3AsAdmin("PUT", path, content + padding, headers);
+  }
+
+  /// Makes later objects too large for a pack, so that their copies share data.
+  void useLargeObjects() {
+    padding = " ".repeat(131_072);
   }
 
   static void savePolicy(AccessServer server, Bucket bucket) throws Exception {

@@ -60,10 +60,21 @@ final class NodeAccessSteps {
 
     AccessSites.writeConfig(site.configFile(), AccessSites.DECLARED_KEYS.subList(0, 1), "7d");
     world.revoked().add(dropped);
+    loseAndRebuildCatalog(trial);
+    trial.checkAccessToSameData(server);
+  }
+
+  static void rebuildAfterRenames(AccessTrial trial) throws Exception {
+    var server = ObjectAccessSteps.populateAndRename(trial);
+    loseAndRebuildCatalog(trial);
+    trial.checkAccessToSameData(server);
+  }
+
+  private static void loseAndRebuildCatalog(AccessTrial trial) throws Exception {
+    var site = trial.sites().primary();
     site.running().loseAndRebuildCatalog();
     await("the declared set-up")
         .atMost(RunningSite.TIMEOUT)
         .until(() -> site.running().rest().readiness().contains("\"ready\""));
-    trial.checkAccessToSameData(server);
   }
 }

@@ -18,7 +18,68 @@ final class ObjectAccessSteps {
 
   /// A copy into another folder or bucket is a grant, because other rules apply there.
   static void copyToAnotherKey(AccessTrial trial) throws Exception {
+    trial.world().useLargeObjects();
     copyEachObject(trial, "-copy");
+  }
+
+  /// Whoever may write but not read tries to get an object as the part of an upload.
+  static void copyInParts(AccessTrial trial) throws Exception {
+    trial.world().useLargeObjects();
+    var server = trial.populate();
+    var before = trial.recordAccess(server);
+    for (var source : before.versions().stream().filter(StoredVersion::latest).toList()) {
+      var target = source.path() + "-copy";
+      for (var key : trial.world().liveKeys()) {
+        if (before.allows(key, Right.OVERWRITE, source.etag())
+            && !before.allows(key, Right.READ, source.etag())) {
+          assertThat(copyAsPart(server, key, source.path(), target))
+              .as("copy of %s as %s", source, key.name())
+              .isEqualTo(403);
+        }
+      }
+      assertThat(copyAsPart(server, server.admin(), source.path(), target)).isEqualTo(200);
+      // An upload takes no tags from its source, and rules may depend on them.
+      var tags = server.s3(server.admin(), "GET", source.target("tagging"), "").body();
+      server.s3AsAdmin("PUT", target + "?tagging", tags);
+    }
+    trial.checkAccessToSameData(server);
+  }
+
+  /// Returns the status of the first request that fails, or else of the completion.
+  private static int copyAsPart(
+      AccessServer server, AccessCredential caller, String source, String target) throws Exception {
+    var created = server.s3(caller, "POST", target + "?uploads", "");
+    if (!created.succeeded()) {
+      return created.status();
+    }
+    var upload = target + "?uploadId=" + AccessServer.element(created.body(), "UploadId");
+    var part = server.s3(caller, "PUT", upload + "&partNumber=1", "", "x-amz-copy-source", source);
+    if (!part.succeeded()) {
+      return part.status();
+    }
+    var parts =
+        "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>%s</ETag></Part></CompleteMultipartUpload>"
+            .formatted(AccessServer.element(part.body(), "ETag"));
+    return server.s3(caller, "POST", upload, parts).status();
+  }
+
+  /// The deleted originals still own the data, which must not make it more accessible.
+  static void rename(AccessTrial trial) throws Exception {
+    trial.checkAccessToSameData(populateAndRename(trial));
+  }
+
+  /// Records the access, and then renames each object within its folder by a copy and a delete.
+  static AccessServer populateAndRename(AccessTrial trial) throws Exception {
+    trial.world().useLargeObjects();
+    var server = trial.populate();
+    var before = trial.recordAccess(server);
+    for (var source : before.versions().stream().filter(StoredVersion::latest).toList()) {
+      server.s3AsAdmin("PUT", source.path() + "-moved", "", "x-amz-copy-source", source.path());
+    }
+    for (var version : before.versions().reversed()) {
+      server.s3AsAdmin("DELETE", version.path() + "?versionId=" + version.id(), "");
+    }
+    return server;
   }
 
   /// Everyone who may read and write an object tries to copy it.

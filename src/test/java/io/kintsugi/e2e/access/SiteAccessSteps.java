@@ -26,6 +26,12 @@ final class SiteAccessSteps {
     trial.checkAccessToSameData(replica);
   }
 
+  static void replicateRenames(AccessTrial trial) throws Exception {
+    ObjectAccessSteps.populateAndRename(trial);
+    trial.sites().awaitReplica();
+    trial.checkAccessToSameData(trial.sites().replica().server());
+  }
+
   /// The replica's administrator has revoked credentials that still work on the primary.
   static void changeUserOnPrimary(AccessTrial trial) throws Exception {
     var sites = trial.sites();

@@ -106,6 +106,9 @@ record CrashCase(Workload workload, CrashPoint point, int hit, boolean losesCata
     /// Overwrites and deletes in a bucket with soft delete.
     RETAIN,
     SELF_COPY,
+    /// Copies to other keys that share the data, each followed by a delete of its source.
+    RENAME,
+    RENAME_IN_PARTS,
     PURGE,
     RESTORE,
     /// A restore of a deleted bucket.
@@ -218,6 +221,11 @@ record CrashCase(Workload workload, CrashPoint point, int hit, boolean losesCata
     cases.add(new CrashCase(Workload.RETAIN, OBJECT_COMMITTED, 3, true));
     add(cases, Workload.SELF_COPY, 2, SHARE_COMMITTING, SHARE_COMMITTED);
     cases.add(new CrashCase(Workload.SELF_COPY, SHARE_COMMITTED, 3, true));
+    add(cases, Workload.RENAME, 2, SHARE_COMMITTING, SHARE_COMMITTED, DELETE_COMMITTED);
+    addCatalogLossCases(cases, Workload.RENAME, SHARE_COMMITTED, DELETE_COMMITTED);
+    var inParts = Workload.RENAME_IN_PARTS;
+    add(cases, inParts, 1, REFERENCE_COMMITTED, UPLOAD_COMMITTED);
+    addCatalogLossCases(cases, inParts, UPLOAD_COMMITTING, UPLOAD_COMMITTED, DELETE_COMMITTED);
     add(cases, Workload.PURGE, 1, PURGE_COMMITTING, PURGE_COMMITTED);
     addCatalogLossCases(cases, Workload.PURGE, PURGE_COMMITTED, JOURNAL_SYNCED);
     for (var workload : List.of(Workload.RESTORE, Workload.RESTORE_BUCKET)) {

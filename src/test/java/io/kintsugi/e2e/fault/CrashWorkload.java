@@ -349,7 +349,8 @@ final class CrashWorkload implements CrashRound {
       }
       case COPY -> expected.copyEncrypting(store, key(client, 0), key(client, step + 1));
       case PART_COPY -> {
-        expected.copyAsPart(store, key(client, step), key(client, step + 1));
+        var content = expected.contentOf(key(client, step));
+        expected.copyInParts(store, key(client, step), key(client, step + 1), content, () -> {});
         expected.delete(store, key(client, step));
       }
       case COLLECT -> {

@@ -164,14 +164,34 @@ final class ExpectedHistory {
       } else if (choice == 1 || !current(key).exists()) {
         put(s3, key);
       } else if (choice == 2) {
-        copyOntoItself(s3, key);
+        copy(s3, key, key);
       } else {
-        steps.add("delete " + key);
-        var response = s3.deleteObject(request -> request.bucket(bucket).key(key));
-        recordWrite(key, response.versionId(), Value.ABSENT);
+        delete(s3, key);
       }
       recordMoment();
     }
+    copyToAnotherKey(s3);
+  }
+
+  /// Copies or renames an object whose data must then be shared, so that its size stays unique.
+  private void copyToAnotherKey(S3Client s3) {
+    var from = pick(KEYS);
+    var source = current(from);
+    if (!source.exists() || source.sizeBytes() < FILE_BYTES) {
+      put(s3, from, FILE_BYTES);
+    }
+    copy(s3, from, pick(KEYS.stream().filter(key -> !key.equals(from)).toList()));
+    recordMoment();
+    if (random.nextBoolean()) {
+      delete(s3, from);
+      recordMoment();
+    }
+  }
+
+  private void delete(S3Client s3, String key) {
+    steps.add("delete " + key);
+    var response = s3.deleteObject(request -> request.bucket(bucket).key(key));
+    recordWrite(key, response.versionId(), Value.ABSENT);
   }
 
   private void put(S3Client s3, String key) {
@@ -195,15 +215,15 @@ final class ExpectedHistory {
     recordWrite(key, response.versionId(), new Value(content, response.eTag(), label, encryption));
   }
 
-  private void copyOntoItself(S3Client s3, String key) {
-    steps.add("copy " + key);
-    var old = current(key);
+  private void copy(S3Client s3, String from, String key) {
+    steps.add("copy " + from + " to " + key);
+    var old = current(from);
     var copy = new Value(old.content(), old.etag(), "copy-" + ++writes, old.encryption());
     var response =
         s3.copyObject(request ->
             request
                 .sourceBucket(bucket)
-                .sourceKey(key)
+                .sourceKey(from)
                 .destinationBucket(bucket)
                 .destinationKey(key)
                 .metadataDirective(MetadataDirective.REPLACE)

@@ -97,6 +97,16 @@ final class OperationsModel implements AutoCloseable {
        WHERE s.live AND (s.m <> b.m OR (s.k <> b.k AND s.size_bytes > 131072))
       """;
 
+  private static final String SHARED_BETWEEN_KEYS =
+      "SELECT v.key FROM version v JOIN version o ON o.version_id = v.data_id WHERE v.key <> o.key";
+
+  /// Holds when no upload is open.
+  private static final String LEAKED_SEGMENTS =
+      """
+      SELECT owner_id FROM segment WHERE live
+      EXCEPT SELECT coalesce(data_id, version_id) FROM version WHERE deleted_seq IS NULL OR retained
+      """;
+
   private static final String SHARD_FILE =
       """
       'objects/' || lpad(to_hex(partition_id::int), 3, '0') || '/' || replace(
@@ -128,6 +138,7 @@ final class OperationsModel implements AutoCloseable {
   private final NodeDatabase database;
   private final List<BucketModel> buckets =
       List.of(new BucketModel("first"), new BucketModel("second"));
+  private final List<CopyWorkload> copies;
   private final ExpectedVersions versions = new ExpectedVersions();
   private final List<ExpectedHistory> retaining;
   private final ExpectedCredentials credentials = new ExpectedCredentials();
@@ -153,6 +164,8 @@ final class OperationsModel implements AutoCloseable {
     node = RunningNode.start(directory.resolve("data"), "--config", configFile.toString());
     rest = node.rest();
     database = new NodeDatabase(node.data());
+    var copyRandom = new Random(~seed);
+    copies = buckets.stream().map(bucket -> new CopyWorkload(bucket.objects, copyRandom)).toList();
     var retainingRandom = new Random(seed);
     retaining =
         List.of(
@@ -168,11 +181,35 @@ final class OperationsModel implements AutoCloseable {
     rest.put("/api/v1/buckets/" + ExpectedVersions.BUCKET, "{\"layout\":{\"k\":2,\"m\":1}}");
     try (var store = new NodeS3Client(node.s3Url())) {
       versions.populate(store.client(), random);
+      copies.getFirst().populate(store);
     }
     applyTo(retaining, ExpectedHistory::populate);
     changeRetainedData();
     for (int i = 0; i < 3; i++) {
       writeObjects();
+    }
+    expireSharedData();
+  }
+
+  /// Lets one object expire that owns shared data, and one that refers to such data.
+  private void expireSharedData() throws Exception {
+    log("expire an original and a copy");
+    var bucket = buckets.getLast();
+    var expiring = List.of("expiring/original", "expiring/copy");
+    try (var store = new NodeS3Client(node.s3Url())) {
+      bucket.objects.copy(store, copies.getLast().pickSource(store), expiring.getLast());
+      bucket.objects.put(store, expiring.getFirst(), new Content(1, List.of(SIZES.getLast())));
+      bucket.objects.copy(store, expiring.getFirst(), "key-" + bucket.objects.size());
+      rest.put(
+          "/admin/policy/retention/buckets/" + bucket.name,
+          """
+          {"rules": [{"id": "old", "prefix": "expiring/", "expire_at": "2020-01-01T00:00:00Z"}]}
+          """);
+      rest.post("/admin/policy/retention/sweep", "{}");
+      for (var key : expiring) {
+        eventually(() -> assertThat(store.find(bucket.name, key)).as("%s", key).isNull());
+        bucket.objects.recordAcknowledged(key, Content.NONE);
+      }
     }
   }
 
@@ -202,7 +239,7 @@ final class OperationsModel implements AutoCloseable {
     }
   }
 
-  /// Puts, overwrites and deletes a few objects and versions, and changes a credential. Every
+  /// Puts, copies, overwrites and deletes a few objects and versions, and changes a credential. Every
   /// request must succeed, except for three that are meant to fail.
   void writeObjects() {
     try (var store = new NodeS3Client(node.s3Url())) {
@@ -224,6 +261,7 @@ final class OperationsModel implements AutoCloseable {
         }
         bucket.objects.recordAcknowledged(key, content);
       }
+      copies.forEach(workload -> logDetail(workload.copy(store)));
       failWrites(store);
       logDetail(credentials.change(node, random));
       for (int i = 0; i < 2; i++) {
@@ -559,6 +597,7 @@ final class OperationsModel implements AutoCloseable {
     assertVerdictAdmitsFaults();
     assertThat(database.query(BucketUsageAudit.MISMATCHES)).as("usage counters").isEmpty();
     assertThat(database.query(BucketUsageAudit.RETAINED_MISMATCHES)).as("references").isEmpty();
+    assertThat(database.query("SELECT accepted_missing_rows FROM cluster")).containsOnly("0");
     eventually(() ->
         assertThat(database.query(CounterAudit.MISMATCHES)).as("placement counters").isEmpty());
     assertThat(rest.get(ORIGINS).path("origins"))
@@ -619,6 +658,8 @@ final class OperationsModel implements AutoCloseable {
           .allMatch(issue -> issue.path("issue_type").asText().equals("OrphanShards"));
     }
     assertMatchesNode();
+    assertThat(database.query(SHARED_BETWEEN_KEYS)).as("data shared between keys").isNotEmpty();
+    assertThat(database.query(LEAKED_SEGMENTS)).as("live segments that nothing uses").isEmpty();
     log("converged");
   }
 

@@ -100,11 +100,24 @@ final class SoftDeleteCrashWorkload implements CrashRound {
       switch (crashCase.workload()) {
         case RETAIN -> attack(store);
         case SELF_COPY -> original.presentKeys().forEach(key -> copyOntoItself(store, key));
+        case RENAME, RENAME_IN_PARTS -> renameAll(store);
         case PURGE -> admin.purge(SoftDeleteAdmin.now());
         default -> admin.startRestore(exactlyAt(originalTime));
       }
     } catch (SdkClientException | IOException e) {
       // The node crashed before responding; the caller verifies the exit code.
+    }
+  }
+
+  private void renameAll(NodeS3Client store) {
+    for (int i = 0; i < OBJECTS; i++) {
+      var key = "key-" + i;
+      if (crashCase.workload() == Workload.RENAME) {
+        attacked.copy(store, key, "renamed-" + i);
+      } else {
+        attacked.copyInParts(store, key, "renamed-" + i, content(i), () -> {});
+      }
+      attacked.delete(store, key);
     }
   }
 
@@ -129,7 +142,7 @@ final class SoftDeleteCrashWorkload implements CrashRound {
   @Override
   public void resume(RunningNode node) throws Exception {
     switch (crashCase.workload()) {
-      case RETAIN, SELF_COPY -> {
+      case RETAIN, SELF_COPY, RENAME, RENAME_IN_PARTS -> {
         assertState(attacked);
         attackedTime = SoftDeleteAdmin.now();
       }
@@ -184,6 +197,10 @@ final class SoftDeleteCrashWorkload implements CrashRound {
     var s3 = store.client();
     for (var object : s3.listObjectsV2(request -> request.bucket(bucket)).contents()) {
       s3.deleteObject(request -> request.bucket(bucket).key(object.key()));
+    }
+    for (var upload : s3.listMultipartUploads(request -> request.bucket(bucket)).uploads()) {
+      s3.abortMultipartUpload(
+          request -> request.bucket(bucket).key(upload.key()).uploadId(upload.uploadId()));
     }
     s3.deleteBucket(request -> request.bucket(bucket));
   }

@@ -22,6 +22,15 @@ public final class ExpectedObjects {
       return sizes.isEmpty();
     }
 
+    public int sizeBytes() {
+      return sizes.stream().mapToInt(Integer::intValue).sum();
+    }
+
+    /// Returns the first half of the first part.
+    public Content beginning() {
+      return new Content(seed, List.of(sizes.getFirst() / 2));
+    }
+
     /// Returns the bytes of a part, numbered from 0.
     byte[] part(int number) {
       return NodeS3Client.randomBytes(31 * seed + number, sizes.get(number));
@@ -32,7 +41,7 @@ public final class ExpectedObjects {
     }
 
     public byte[] bytes() {
-      var bytes = new byte[sizes.stream().mapToInt(Integer::intValue).sum()];
+      var bytes = new byte[sizeBytes()];
       int offset = 0;
       for (int i = 0; i < sizes.size(); i++) {
         System.arraycopy(part(i), 0, bytes, offset, sizes.get(i));
@@ -41,6 +50,8 @@ public final class ExpectedObjects {
       return bytes;
     }
   }
+
+  public static final int PART_BYTES = 5 << 20;
 
   private final String bucket;
   private final Map<String, List<Content>> allowedContents = new ConcurrentHashMap<>();
@@ -99,23 +110,35 @@ public final class ExpectedObjects {
     copy(store, from, to, "AES256");
   }
 
-  /// Copies a whole object as the only part of an upload.
-  public void copyAsPart(NodeS3Client store, String from, String to) {
+  /// Copies as `aws s3 cp` does, in ranges of 5 MiB.
+  ///
+  /// @param content that of the source, or of its beginning
+  /// @param beforeCompletion may change the source
+  public void copyInParts(
+      NodeS3Client store, String from, String to, Content content, Runnable beforeCompletion) {
     var client = store.client();
     var id = client.createMultipartUpload(b -> b.bucket(bucket).key(to)).uploadId();
-    var copied =
-        client.uploadPartCopy(b ->
-            b.sourceBucket(bucket)
-                .sourceKey(from)
-                .destinationBucket(bucket)
-                .destinationKey(to)
-                .uploadId(id)
-                .partNumber(1));
-    var part = CompletedPart.builder().partNumber(1).eTag(copied.copyPartResult().eTag()).build();
-    var content = contentOf(from);
+    var parts = new ArrayList<CompletedPart>();
+    for (int offset = 0; offset < content.sizeBytes(); offset += PART_BYTES) {
+      int number = parts.size() + 1;
+      int end = Math.min(offset + PART_BYTES, content.sizeBytes());
+      var range = "bytes=%d-%d".formatted(offset, end - 1);
+      var copied =
+          client.uploadPartCopy(b ->
+              b.sourceBucket(bucket)
+                  .sourceKey(from)
+                  .copySourceRange(range)
+                  .destinationBucket(bucket)
+                  .destinationKey(to)
+                  .uploadId(id)
+                  .partNumber(number));
+      parts.add(
+          CompletedPart.builder().partNumber(number).eTag(copied.copyPartResult().eTag()).build());
+    }
+    beforeCompletion.run();
     recordRequest(to, content);
     client.completeMultipartUpload(
-        b -> b.bucket(bucket).key(to).uploadId(id).multipartUpload(u -> u.parts(part)));
+        b -> b.bucket(bucket).key(to).uploadId(id).multipartUpload(u -> u.parts(parts)));
     recordAcknowledged(to, content);
   }
 

@@ -70,12 +70,30 @@ public final class ExpectedVersions {
       versions.add(new Version(key, id, Content.NONE));
       return "delete marker " + key;
     }
+    var sources = versions.stream().filter(version -> !version.content().isNone()).toList();
+    if (choice >= 6 && !sources.isEmpty()) {
+      return copy(s3, sources.get(random.nextInt(sources.size())), key);
+    }
     var content = new Content(random.nextInt(), List.of(random.nextBoolean() ? 900 : 200_000));
     var put =
         s3.putObject(
             request -> request.bucket(BUCKET).key(key), RequestBody.fromBytes(content.bytes()));
     versions.add(new Version(key, put.versionId(), content));
     return "new version " + key;
+  }
+
+  private String copy(S3Client s3, Version source, String key) {
+    var copied =
+        s3.copyObject(request ->
+            request
+                .sourceBucket(BUCKET)
+                .sourceKey(source.key())
+                .sourceVersionId(source.id())
+                .destinationBucket(BUCKET)
+                .destinationKey(key)
+                .metadataDirective("REPLACE"));
+    versions.add(new Version(key, copied.versionId(), source.content()));
+    return "copy a version of %s to %s".formatted(source.key(), key);
   }
 
   /// Starts an upload with its first part, or completes the open one with a second.
