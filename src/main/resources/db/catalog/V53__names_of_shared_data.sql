@@ -96,17 +96,23 @@ SELECT recount_shared_data() WHERE to_regclass('version_data') IS NOT NULL;
 
 ---- Checks -----------------------------------------------------------------------------------------
 
--- The shared data whose stored counts differ from the versions that use it. Reads the whole table.
--- A transaction changes a count together with its reference, so they agree in every snapshot.
+CREATE INDEX part_data ON part (data_id) WHERE data_id IS NOT NULL;
+
+-- The shared data whose stored counts differ from the versions and parts that use it. Reads both
+-- tables. A transaction changes a count together with its reference, so they agree in every snapshot.
 CREATE VIEW miscounted_data AS
-  SELECT coalesce(data_id, version_id) AS owner_id,
-         count(*) FILTER (WHERE deleted_seq IS NULL) AS live, count(*) FILTER (WHERE retained) AS kept
-    FROM version WHERE data_id IS NOT NULL OR live_references IS NOT NULL GROUP BY 1
-  HAVING count(*) FILTER (WHERE deleted_seq IS NULL) <> coalesce(sum(live_references), 0)
-      OR count(*) FILTER (WHERE retained) <> coalesce(sum(retained_references), 0);
+  SELECT owner_id, sum(live) AS live, sum(kept) AS kept, sum(part) AS parts FROM (
+    SELECT coalesce(data_id, version_id) AS owner_id, (deleted_seq IS NULL)::int AS live,
+           retained::int AS kept, 0 AS part, live_references, retained_references, part_references
+      FROM version WHERE data_id IS NOT NULL OR live_references IS NOT NULL
+    UNION ALL SELECT data_id, 0, 0, 1, NULL, NULL, NULL FROM part WHERE data_id IS NOT NULL) used
+   GROUP BY owner_id
+  HAVING sum(live) <> coalesce(sum(live_references), 0)
+      OR sum(kept) <> coalesce(sum(retained_references), 0)
+      OR sum(part) <> coalesce(sum(part_references), 0);
 
 -- Covers the dead segments that garbage collection is about to give up. It searches for the versions
--- that use them instead of trusting the counts. While the index is being built, it reads the table.
+-- and parts that use them instead of trusting the counts, without the index if that is being built.
 CREATE FUNCTION require_unreferenced(ids uuid[]) RETURNS boolean LANGUAGE plpgsql STABLE
 SET plan_cache_mode = force_generic_plan SET enable_seqscan = off AS $$
 DECLARE
@@ -115,6 +121,7 @@ DECLARE
 BEGIN
   IF EXISTS (SELECT FROM version WHERE data_id = ANY(owners)
                 AND name_rank(deleted_seq, retained, noncurrent) >= 0)
+     OR EXISTS (SELECT FROM part WHERE data_id = ANY(owners))
      OR EXISTS (SELECT FROM version WHERE version_id = ANY(owners) AND live_references IS NOT NULL
                    AND name_rank(deleted_seq, retained, noncurrent) >= 0) THEN
     RAISE data_corrupted USING message =
@@ -126,14 +133,16 @@ END $$;
 -- Ends a rebuild. It corrects the counts that are too low, as after a gap in the journal, and takes
 -- back what they have released. It lowers no total, because a damaged page may hide a reference.
 CREATE FUNCTION restore_references() RETURNS void LANGUAGE sql AS $$
-  UPDATE version v SET live_references = found.live, retained_references = found.kept
-    FROM (SELECT owner_id,
-                 live + (o.live_references IS NULL AND o.deleted_seq IS NULL)::int AS live,
-                 kept + (o.live_references IS NULL AND o.retained)::int AS kept
-            FROM miscounted_data JOIN version o ON o.version_id = owner_id) found
-   WHERE v.version_id = found.owner_id
-     AND found.live + found.kept >= coalesce(v.live_references + v.retained_references, 0);
+  UPDATE version v
+     SET live_references = CASE WHEN lowers THEN live_references ELSE found.live END,
+         retained_references = CASE WHEN lowers THEN retained_references ELSE found.kept END,
+         part_references = greatest(part_references, nullif(found.parts, 0))
+    FROM (SELECT owner_id, parts, live + kept < live_references + retained_references AS lowers,
+                 live + (live_references IS NULL AND deleted_seq IS NULL)::int AS live,
+                 kept + (live_references IS NULL AND retained)::int AS kept
+            FROM miscounted_data JOIN version ON version_id = owner_id) found
+   WHERE v.version_id = found.owner_id;
   UPDATE segment SET live = true, deleted_at = NULL
    WHERE NOT live AND NOT retired AND NOT restriped AND owner_id IN (
-     SELECT version_id FROM version WHERE live_references + retained_references > 0);
+     SELECT version_id FROM version v WHERE live_references IS NOT NULL AND holds_data(v));
 $$;

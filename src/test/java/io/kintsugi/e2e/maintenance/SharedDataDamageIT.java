@@ -74,10 +74,10 @@ class SharedDataDamageIT {
     node.rest().post("/api/v1/gc/run", "{}");
 
     eventually(() ->
-        assertThat(node.rest().get("/api/v1/monitoring/alerts").toString())
-            .contains("has been rebuilt"));
+        assertThat(node.rest().get("/admin/catalog").at("/rebuild/phase").asText())
+            .isEqualTo("done"));
+    eventually(() -> assertThat(objects.findMismatches(store)).isEmpty());
     assertThat(node.outputLines()).anyMatch(line -> line.contains("garbage collection has stopped"));
-    assertThat(objects.findMismatches(store)).isEmpty();
     assertThat(database.query("SELECT write_id FROM segment WHERE NOT live")).isEmpty();
   }
 

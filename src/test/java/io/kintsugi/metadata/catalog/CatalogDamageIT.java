@@ -36,6 +36,10 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.FinishRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.FindUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.ReferencePart;
 import io.kintsugi.contract.catalog.CatalogRetainedContract;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ClientCopy;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
@@ -322,6 +326,7 @@ class CatalogDamageIT {
       strings = {
         "live_references = 0",
         "live_references = 2",
+        "part_references = 1",
         "live_references = 0, retained_references = 1"
       })
   void refusesSnapshotOfWrongReferenceCounts(String fault) {
@@ -334,10 +339,15 @@ class CatalogDamageIT {
     }
   }
 
-  @Test
-  void keepsDataThatALowCountHasReleasedAndTakesItBackInARebuild() {
+  @ParameterizedTest
+  @ValueSource(strings = {"live_references", "part_references"})
+  void keepsDataThatALowCountHasReleasedAndTakesItBackInARebuild(String count) {
     try (var catalog = startWithSharedData()) {
-      catalog.sql("UPDATE version SET live_references = 0 WHERE data_id IS NULL");
+      if (count.equals("part_references")) {
+        copyToPart(catalog);
+        catalog.call(DELETE_OBJECTS, DELETE);
+      }
+      catalog.sql("UPDATE version SET %s = 0 WHERE data_id IS NULL".formatted(count));
       catalog.sql("UPDATE segment SET live = false, deleted_at = now() - interval '1 day'");
       long epoch = catalog.call(ACQUIRE_LEASE, new AcquireLease(GC_LEASE, "me")).epoch();
       var retire = new RetireSegments(epoch, 10, false);
@@ -350,7 +360,7 @@ class CatalogDamageIT {
       catalog.call(FINISH_REBUILD, new FinishRebuild());
       unfence(catalog);
 
-      assertThat(catalog.call(FIND_OBJECT, FIND).segments()).hasSize(1);
+      assertThat(catalog.sql("SELECT count(*) FROM segment WHERE live")).isOne();
       assertThat(BucketUsageAudit.countMismatches(catalog)).isZero();
       assertThat(catalog.sql("SELECT accepted_missing_rows FROM cluster")).isZero();
     }
@@ -396,6 +406,16 @@ class CatalogDamageIT {
     var version = new SharedVersion("key", source.versionId(), null, copy);
     catalog.call(
         CatalogRetainedContract.SHARE_VERSIONS, new ShareVersions("files", List.of(version), false));
+  }
+
+  private static void copyToPart(CatalogFixture catalog) {
+    var create = new CreateUpload("files", "copy", CatalogFixture.info(0, ""));
+    var id = catalog.call(CatalogMultipartContract.CREATE_UPLOAD, create).uploadId();
+    var source = catalog.call(FIND_OBJECT, FIND).versionId();
+    var upload = new FindUpload("files", "copy", id);
+    catalog.call(
+        CatalogMultipartContract.REFERENCE_PART,
+        new ReferencePart(upload, 1, "d".repeat(32), "key", source, 0, 100, "e".repeat(32), null));
   }
 
   /// The garbage page shows this failure.
