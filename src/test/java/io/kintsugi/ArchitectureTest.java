@@ -122,6 +122,10 @@ class ArchitectureTest {
           "TraceContext.LOCAL",
           "TraceContext.WAITS",
           "VerifyBufferPool.SHARED",
+          "FramePayloads.INBOUND",
+          "FramePayloads.LAST_TOKEN",
+          "FramePayloads.OUTBOUND",
+          "ShardWindow.WIDE_WINDOWS",
           "GatewayMemoryLimiter.SHARED");
 
   /// Never modified after their class is initialized.
@@ -135,6 +139,7 @@ class ArchitectureTest {
           "Cid.PREFIX",
           "EncryptingStream.EMPTY",
           "CliTrainingRun.RESPONSE",
+          "AcceptHookTransport.IS_BUS",
           "ConnectionLimiter.TRACKER",
           "ConnectionProgress.OBSERVER",
           "PlanCheckSchedule.CHECKED_NANOS",

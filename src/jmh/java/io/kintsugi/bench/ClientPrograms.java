@@ -23,7 +23,7 @@ import org.jspecify.annotations.NullMarked;
 @NullMarked
 final class ClientPrograms {
   private static final ObjectMapper JSON = new ObjectMapper();
-  private static final Pattern USER_SETTING =
+  static final Pattern USER_SETTING =
       Pattern.compile("(AWS|KINTSUGI|MINIO|MC|RCLONE|RESTIC)_.*|(?i:.*_proxy)");
   private static final int CLASS_CACHE_SECONDS = 180;
 
@@ -34,13 +34,7 @@ final class ClientPrograms {
     this.side = side;
     var own = side.s3().signer();
     var other = side.other().s3().signer();
-    environment.put("AWS_ENDPOINT_URL", own.base().toString());
-    environment.put("AWS_ACCESS_KEY_ID", own.accessKey());
-    environment.put("AWS_SECRET_ACCESS_KEY", own.secretKey());
-    environment.put("AWS_DEFAULT_REGION", "us-east-1");
-    environment.put("AWS_EC2_METADATA_DISABLED", "true");
-    environment.put("AWS_CONFIG_FILE", "/dev/null");
-    environment.put("AWS_SHARED_CREDENTIALS_FILE", "/dev/null");
+    environment.putAll(awsEnvironment(own));
     environment.put("MC_HOST_store", withKey(own));
     environment.put("MC_HOST_other", withKey(other));
     environment.put("MC_CONFIG_DIR", side.scratch().resolve("mc").toString());
@@ -63,6 +57,17 @@ final class ClientPrograms {
       environment.put("AWS_CA_BUNDLE", certificate);
       environment.put("SSL_CERT_FILE", certificate);
     }
+  }
+
+  static Map<String, String> awsEnvironment(BenchS3Client client) {
+    return Map.of(
+        "AWS_ENDPOINT_URL", client.base().toString(),
+        "AWS_ACCESS_KEY_ID", client.accessKey(),
+        "AWS_SECRET_ACCESS_KEY", client.secretKey(),
+        "AWS_DEFAULT_REGION", "us-east-1",
+        "AWS_EC2_METADATA_DISABLED", "true",
+        "AWS_CONFIG_FILE", "/dev/null",
+        "AWS_SHARED_CREDENTIALS_FILE", "/dev/null");
   }
 
   private static String withKey(BenchS3Client client) {

@@ -34,6 +34,8 @@ record Workload(
     PUT("put"),
     /// Writes over the [DelayedLink].
     DISTANT_PUT("put"),
+    /// Uploads and downloads one file with `aws s3 cp`.
+    AWS_COPY("aws-cp"),
     DELETE("delete");
 
     private final String prefix;
@@ -80,9 +82,12 @@ record Workload(
           new Workload(Kind.DISTANT_GET, "32m-50ms", 1, 32 * MIB, 1, 1, 1),
           new Workload(Kind.DISTANT_PUT, "32m-50ms", 1, 32 * MIB, 1, 0, 1),
           new Workload(Kind.DELETE, "4k", 1, 4 * KIB, 32, 0, 1),
-          new Workload(Kind.GET, "4k", 3, 4 * KIB, 32, 500, 0.8),
-          new Workload(Kind.GET, "64m", 3, 64 * MIB, 4, 8, 0.8),
-          new Workload(Kind.PUT, "64m", 3, 64 * MIB, 4, 0, 0.8));
+          new Workload(Kind.HEAL, "8m", 3, 8 * MIB, 4, 48, 1.3),
+          new Workload(Kind.GET, "4k", 3, 4 * KIB, 32, 500, 2),
+          new Workload(Kind.GET, "64m", 3, 64 * MIB, 4, 8, 1.3),
+          new Workload(Kind.PUT, "4k", 3, 4 * KIB, 32, 0, 2),
+          new Workload(Kind.PUT, "64m", 3, 64 * MIB, 4, 0, 1.3),
+          new Workload(Kind.AWS_COPY, "256m", 3, 256 * MIB, 1, 0, 1.3));
 
   private static ByteBuffer randomContent(int sizeBytes) {
     var bytes = new byte[sizeBytes];
@@ -104,7 +109,7 @@ record Workload(
 
   /// Rates a ratio to MinIO's throughput.
   String verdict(double ratio) {
-    boolean hasRequiredRatio = nodes == 1 && kind != Kind.LIST && kind != Kind.DELETE;
+    boolean hasRequiredRatio = kind != Kind.LIST && kind != Kind.DELETE && kind != Kind.AWS_COPY;
     return "target "
         + target
         + (ratio >= target ? " met" : " MISSED")
@@ -129,7 +134,9 @@ record Workload(
   /// Creates the bucket and its objects.
   Turns setUp(ComparedStore store) throws Exception {
     store.createBucket(name());
-    put(store.endpoints(), 0, objects, UNLIMITED);
+    if (objects > 0) {
+      put(store.endpoints(), 0, objects, UNLIMITED);
+    }
     var endpoints = endpoints(store);
     if (nodes > 1 && objects > 0) {
       // Once instead of before every turn, because it uses the JDK's slow TLS.
@@ -139,7 +146,7 @@ record Workload(
     }
     var next = new AtomicInteger();
     return switch (kind) {
-      case HEAL -> _ -> loseDisk(store, next.getAndIncrement() % ComparedStore.disksPerNode(1) + 1);
+      case HEAL -> _ -> loseDisk(store, next.getAndIncrement() % ComparedStore.disksPerNode(nodes) + 1);
       case GET, DISTANT_GET -> duration -> get(store, endpoints, duration);
       case COLD_GET -> _ -> getCold(store);
       case RANGE_GET -> duration -> getRanges(store, duration);
@@ -155,6 +162,7 @@ record Workload(
                 next.addAndGet(latencies.length);
                 return latencies;
               };
+      case AWS_COPY -> new AwsCopyTurns(store, name(), CONTENT, sizeBytes);
       case DELETE ->
           duration -> {
             int count = put(endpoints, next.get(), Integer.MAX_VALUE, duration).length;
@@ -288,7 +296,7 @@ record Workload(
 
   private long countShardFiles(ComparedStore store) throws IOException {
     long count = 0;
-    for (int disk = 1; disk <= ComparedStore.disksPerNode(1); disk++) {
+    for (int disk = 1; disk <= ComparedStore.disksPerNode(nodes); disk++) {
       try (var paths = Files.walk(store.shardDirectory(disk, name()))) {
         count += paths.filter(Files::isRegularFile).count();
       }

@@ -1,9 +1,16 @@
 package io.kintsugi.core;
 
+import io.kintsugi.core.bus.BusConnections;
+import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelFactory;
+import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInitializer;
+import io.netty.channel.ChannelOutboundHandlerAdapter;
+import io.netty.channel.ChannelPromise;
 import io.netty.channel.EventLoop;
+import io.netty.util.AttributeKey;
 import io.vertx.core.Vertx;
 import io.vertx.core.impl.transports.NioTransport;
 import io.vertx.core.internal.ContextInternal;
@@ -12,6 +19,7 @@ import io.vertx.core.internal.VertxInternal;
 import io.vertx.core.net.TcpConfig;
 import io.vertx.core.spi.VertxServiceProvider;
 import java.net.InetSocketAddress;
+import java.net.SocketAddress;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
@@ -25,8 +33,12 @@ import org.jspecify.annotations.Nullable;
 ///
 /// The callback runs on the socket's event loop. So that clients cannot outrun that loop, every
 /// listener has an [AcceptThrottle], and every loop a [HandshakeQueue].
+///
+/// It also prepares both ends of the [BusConnections].
 public final class AcceptHookTransport extends NioTransport {
   private record Listener(int port, @Nullable EventLoop loop) {}
+
+  private static final AttributeKey<Boolean> IS_BUS = AttributeKey.valueOf("kintsugi.bus");
 
   private final Map<Listener, Consumer<Channel>> hooks = new ConcurrentHashMap<>();
   private final Map<EventLoop, HandshakeQueue> handshakes = new ConcurrentHashMap<>();
@@ -59,6 +71,9 @@ public final class AcceptHookTransport extends NioTransport {
           @Override
           protected void initChannel(Channel channel) {
             channel.pipeline().addLast(initializer);
+            if (BusConnections.isBus(config)) {
+              BusConnections.prepareInbound(channel);
+            }
             handshakes
                 .computeIfAbsent(channel.eventLoop(), HandshakeQueue::new)
                 .manage(channel.pipeline(), throttle);
@@ -70,6 +85,40 @@ public final class AcceptHookTransport extends NioTransport {
             }
           }
         });
+  }
+
+  @Override
+  public void configure(TcpConfig config, boolean domainSocket, Bootstrap bootstrap) {
+    super.configure(config, domainSocket, bootstrap);
+    if (BusConnections.isBus(config)) {
+      bootstrap.attr(IS_BUS, true);
+    }
+  }
+
+  /// Vert.x replaces the handler of a client's bootstrap, so only the factory can add one.
+  @Override
+  public ChannelFactory<? extends Channel> channelFactory(boolean domainSocket) {
+    var factory = super.channelFactory(domainSocket);
+    return () -> {
+      Channel channel = factory.newChannel();
+      channel.pipeline().addLast(new ConnectHook());
+      return channel;
+    };
+  }
+
+  private static final class ConnectHook extends ChannelOutboundHandlerAdapter {
+    @Override
+    public void connect(
+        ChannelHandlerContext context,
+        SocketAddress remote,
+        @Nullable SocketAddress local,
+        ChannelPromise promise) {
+      if (context.channel().hasAttr(IS_BUS)) {
+        BusConnections.prepareOutbound(context.channel());
+      }
+      context.pipeline().remove(this);
+      var _ = context.connect(remote, local, promise);
+    }
   }
 
   /// Installs the transport in every Vert.x instance.

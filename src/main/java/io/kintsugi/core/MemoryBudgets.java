@@ -109,6 +109,12 @@ public record MemoryBudgets(long heapBytes) {
     return Math.min(heapBytes / 8, 512 * MIB);
   }
 
+  /// The wide windows of shards that arrive from other nodes. Their blocks are leased from an
+  /// off-heap pool.
+  public long offHeapShardWindowBytes() {
+    return offHeapPoolBytes() / 2;
+  }
+
   /// Unfinished TLS records, handshakes and frames, divided among all listeners. The JVM limits
   /// direct buffers to the size of the heap.
   public long offHeapInputBytes() {

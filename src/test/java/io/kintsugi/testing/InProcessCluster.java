@@ -1,9 +1,9 @@
 package io.kintsugi.testing;
 
+import io.kintsugi.core.bus.BusConnections;
 import io.kintsugi.core.bus.ClusterRouter;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
-import io.vertx.core.eventbus.EventBusOptions;
 import io.vertx.test.fakecluster.FakeClusterManager;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -23,7 +23,7 @@ public final class InProcessCluster implements AutoCloseable {
     var options =
         new VertxOptions()
             .setEventLoopPoolSize(2)
-            .setEventBusOptions(new EventBusOptions().setHost("127.0.0.1").setPort(0));
+            .setEventBusOptions(BusConnections.newOptions().setHost("127.0.0.1").setPort(0));
     var vertx =
         Vertx.builder()
             .with(options)

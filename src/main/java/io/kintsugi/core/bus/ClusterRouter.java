@@ -8,6 +8,7 @@ import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.core.eventbus.DeliveryOptions;
 import io.vertx.core.eventbus.Message;
+import io.vertx.core.eventbus.MessageConsumer;
 import io.vertx.core.eventbus.ReplyException;
 import io.vertx.core.eventbus.ReplyFailure;
 import io.vertx.core.internal.ContextInternal;
@@ -21,18 +22,24 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Carries requests, events and stream frames between the nodes of a cluster. There is one
 /// thread-safe router per Vert.x instance; on a single node it has no peers.
 ///
-/// Every handler is registered on its own node only. Each node has one clustered address, its
+/// Every handler is registered on its own node only. Each node has a clustered address, its
 /// *inbox*, which passes messages on to the local address named in a header. Nodes learn what the
 /// others handle from heartbeats (see [PeerMonitor]), so sending never waits for a lookup in the
 /// cluster manager, which would block while any member is paused.
+///
+/// The frames of bulk streams have a second inbox, to which peers open a second connection.
 public final class ClusterRouter implements Shareable {
   /// Followed by the node's id in the cluster manager.
   public static final String INBOX_PREFIX = "inbox.";
+
+  /// Appended to a member's id, it names the bulk inbox of that member.
+  public static final String BULK_SUFFIX = "#bulk";
 
   /// The local address of a message between nodes. Heartbeats have none.
   public static final String TO_HEADER = "to";
@@ -86,10 +93,12 @@ public final class ClusterRouter implements Shareable {
             new PeerMonitor(vertx, members, node, peerTimeout, handlerCounts.keySet()));
     return withMonitor(monitor -> {
       monitor.start();
-      return vertx
-          .eventBus()
-          .consumer(INBOX_PREFIX + members.getNodeId(), message -> receive(monitor, message))
-          .completion();
+      var inbox = INBOX_PREFIX + members.getNodeId();
+      return Future.all(
+          Stream.of(inbox, inbox + BULK_SUFFIX)
+              .map(address -> vertx.eventBus().consumer(address, m -> receive(monitor, m)))
+              .map(MessageConsumer::completion)
+              .toList());
     });
   }
 
@@ -242,18 +251,20 @@ public final class ClusterRouter implements Shareable {
   }
 
   /// Returns a function that sends stream frames to an address on another node.
-  public Function<StreamFrame, Future<Void>> frameSender(String node, String address) {
+  public Function<StreamFrame, Future<Void>> frameSender(
+      String node, String address, boolean bulk) {
     var peer = findPeer(node);
     if (peer == null) {
       return _ -> Future.failedFuture(PeerLink.unreachable(node));
     }
     var options = StreamFrame.Codec.options().setLocalOnly(false).addHeader(TO_HEADER, address);
-    var producer = vertx.eventBus().<StreamFrame>sender(peer.inbox(), options);
+    var inbox = bulk ? peer.inbox() + BULK_SUFFIX : peer.inbox();
+    var producer = vertx.eventBus().<StreamFrame>sender(inbox, options);
     var context = (ContextInternal) vertx.getOrCreateContext();
     return frame -> {
       Promise<Void> sent = context.promise();
       if (peer.isReachable()) {
-        producer.write(frame).onComplete(sent);
+        FramePayloads.send(frame, producer::write).onComplete(sent);
       } else {
         sent.fail(PeerLink.unreachable(node));
       }
@@ -266,7 +277,7 @@ public final class ClusterRouter implements Shareable {
     if (address == null) {
       monitor.onHeartbeat(message);
     } else if (message.body() instanceof StreamFrame frame) {
-      vertx.eventBus().send(address, frame, StreamFrame.Codec.options());
+      vertx.eventBus().send(address, FramePayloads.restore(frame), StreamFrame.Codec.options());
     } else if (message.replyAddress() == null) {
       var options = MessageEnvelope.options().setHeaders(message.headers());
       vertx.eventBus().publish(address, message.body(), options.setLocalOnly(true));

@@ -42,10 +42,11 @@ public final class BlockBufferPool {
         lengthBytes > BLOCK_BYTES / 2 ? Math.max(BLOCK_BYTES, lengthBytes) : lengthBytes);
   }
 
-  /// Borrows up to a block for bytes that go to a socket. It is off the heap if possible, because a
-  /// write with any part on the heap is copied as a whole.
+  /// Borrows memory for bytes that go to a socket or disk. Up to a block is off the heap if
+  /// possible, because a write with any part on the heap is copied as a whole.
   public static BorrowedBuffer borrowForOutput(int lengthBytes) {
-    var block = lengthBytes > BLOCK_BYTES / 4 ? OffHeapPool.BLOCKS.tryLease() : null;
+    boolean fitsBlock = lengthBytes > BLOCK_BYTES / 4 && lengthBytes <= BLOCK_BYTES;
+    var block = fitsBlock ? OffHeapPool.BLOCKS.tryLease() : null;
     if (block != null) {
       return new BorrowedBuffer(block.bytes().clear().slice(0, lengthBytes), block.release());
     }

@@ -11,12 +11,18 @@ import org.jspecify.annotations.Nullable;
 
 /// The event bus implementation of [ByteStreamSink]. Sends data while it has credit and queues the
 /// rest.
+///
+/// It also waits while the connection to another node has not written its earlier frames. What a
+/// stream holds on a slow link therefore does not depend on the receiver's window.
 public final class BusStreamSink extends StreamEndpoint implements ByteStreamSink {
   private record PendingWrite(Buffer bytes, Promise<Void> sent) {}
+
+  private static final int MAX_UNWRITTEN_BYTES = StreamTransport.SHARD_WINDOW_BYTES;
 
   private final Promise<Void> done = Promise.promise();
   private final ArrayDeque<PendingWrite> queue = new ArrayDeque<>();
   private long creditBytes;
+  private long unwrittenBytes;
   private long nextSequence;
   private Buffer trailer = StreamFrame.NO_DATA;
   private boolean ending;
@@ -29,7 +35,7 @@ public final class BusStreamSink extends StreamEndpoint implements ByteStreamSin
   }
 
   void connect(StreamFrame.Address receiver, long windowBytes) {
-    setPeer(receiver);
+    setPeer(receiver, windowBytes);
     creditBytes = windowBytes;
     sendFrame(StreamFrame.Kind.OPEN, 0);
   }
@@ -67,8 +73,12 @@ public final class BusStreamSink extends StreamEndpoint implements ByteStreamSin
 
   private void addCredit(long bytes) {
     creditBytes += bytes;
+    sendQueued();
+  }
+
+  private void sendQueued() {
     // Completing a write can re-enter write, end or abort.
-    while (creditBytes > 0 && !queue.isEmpty()) {
+    while (creditBytes() > 0 && !queue.isEmpty()) {
       var pending = queue.remove();
       sendData(pending.bytes());
       pending.sent().complete();
@@ -86,9 +96,19 @@ public final class BusStreamSink extends StreamEndpoint implements ByteStreamSin
   }
 
   private void sendData(Buffer bytes) {
-    creditBytes -= bytes.length();
+    int lengthBytes = bytes.length();
+    creditBytes -= lengthBytes;
     recordProgress();
-    sendFrame(StreamFrame.Kind.DATA, nextSequence++, bytes);
+    var written = sendFrame(StreamFrame.Kind.DATA, nextSequence++, bytes);
+    if (!written.isComplete()) {
+      unwrittenBytes += lengthBytes;
+      written.onSuccess(_ -> runLater(() -> onWritten(lengthBytes)));
+    }
+  }
+
+  private void onWritten(int lengthBytes) {
+    unwrittenBytes -= lengthBytes;
+    sendQueued();
   }
 
   /// Sends END once the peer is connected and the queue is empty. END consumes no credit.
@@ -109,7 +129,7 @@ public final class BusStreamSink extends StreamEndpoint implements ByteStreamSin
     if (bytes.length() == 0) {
       return Future.succeededFuture();
     }
-    if (creditBytes > 0 && queue.isEmpty()) {
+    if (creditBytes() > 0 && queue.isEmpty()) {
       sendData(bytes);
       return isEnded() ? Future.failedFuture(closedError()) : Future.succeededFuture();
     }
@@ -171,12 +191,12 @@ public final class BusStreamSink extends StreamEndpoint implements ByteStreamSin
 
   @Override
   public long creditBytes() {
-    return Math.max(0, creditBytes);
+    return unwrittenBytes < MAX_UNWRITTEN_BYTES ? Math.max(0, creditBytes) : 0;
   }
 
   @Override
   public boolean writeQueueFull() {
-    return !isEnded() && (creditBytes <= 0 || !queue.isEmpty());
+    return !isEnded() && (creditBytes() == 0 || !queue.isEmpty());
   }
 
   @Override

@@ -42,7 +42,7 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
   }
 
   void accept(StreamFrame.Address sender) {
-    setPeer(sender);
+    setPeer(sender, 0);
     sendFrame(StreamFrame.Kind.ACCEPT, windowBytes);
   }
 

@@ -48,8 +48,12 @@ abstract class StreamEndpoint {
   /// Returns the kind of frame that the peer must send first.
   abstract StreamFrame.Kind handshakeKind();
 
-  final void setPeer(StreamFrame.Address address) {
-    peer = new Peer(address, multiplexer.senderTo(address));
+  /// Chooses the connection for all frames of this endpoint, which keeps them in order.
+  ///
+  /// @param windowBytes the peer's window, or 0 if it is the sender
+  final void setPeer(StreamFrame.Address address, long windowBytes) {
+    boolean bulk = windowBytes > StreamTransport.MAX_SMALL_WINDOW_BYTES;
+    peer = new Peer(address, multiplexer.senderTo(address, bulk));
   }
 
   final boolean hasPeer() {
@@ -82,7 +86,7 @@ abstract class StreamEndpoint {
 
   private void handleFrame(StreamFrame frame) {
     if (peer == null && frame.kind() == handshakeKind()) {
-      setPeer(frame.from());
+      setPeer(frame.from(), frame.number());
     } else if (peer == null || !peer.address().equals(frame.from())) {
       multiplexer.reject(
           frame, KintsugiException.conflict("The stream is already connected to another peer"));
@@ -100,13 +104,15 @@ abstract class StreamEndpoint {
     sendFrame(kind, number, StreamFrame.NO_DATA);
   }
 
-  final void sendFrame(StreamFrame.Kind kind, long number, Buffer data) {
-    if (peer != null) {
-      lastSentNanos = System.nanoTime();
-      peer.sender()
-          .apply(new StreamFrame(kind, peer.address().streamId(), number, self, data))
-          .onFailure(cause -> fail(unreachable().withCause(cause), false));
+  /// Completes when the frame has left this endpoint's node or verticle.
+  final Future<Void> sendFrame(StreamFrame.Kind kind, long number, Buffer data) {
+    if (peer == null) {
+      return Future.succeededFuture();
     }
+    lastSentNanos = System.nanoTime();
+    return peer.sender()
+        .apply(new StreamFrame(kind, peer.address().streamId(), number, self, data))
+        .onFailure(cause -> fail(unreachable().withCause(cause), false));
   }
 
   final void onNodeUnreachable(String node) {

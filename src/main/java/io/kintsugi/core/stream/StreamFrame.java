@@ -8,7 +8,6 @@ import io.kintsugi.core.bus.FailureBody;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.eventbus.DeliveryOptions;
 import io.vertx.core.eventbus.MessageCodec;
-import io.vertx.core.internal.buffer.BufferInternal;
 import io.vertx.core.tracing.TracingPolicy;
 
 /// One message of the byte stream protocol.
@@ -77,10 +76,14 @@ public record StreamFrame(Kind kind, long streamId, long number, Address from, B
     return Buffer.buffer(JsonCodec.encode(FailureBody.of(failure)));
   }
 
-  /// The event bus codec. Local frames are passed by reference and must not be modified.
+  public StreamFrame withData(Buffer other) {
+    return new StreamFrame(kind, streamId, number, from, other);
+  }
+
+  /// The event bus codec. Local frames are passed by reference and must not be modified. Between
+  /// nodes, the data must be the end of the message.
   public static final class Codec implements MessageCodec<StreamFrame, StreamFrame> {
     static final String NAME = "kintsugi.frame";
-    private static final int HEADER_BYTES = 1 + 3 * Long.BYTES + 2 * Integer.BYTES;
 
     /// Returns new delivery options for a frame that stays on this node.
     public static DeliveryOptions options() {
@@ -93,10 +96,6 @@ public record StreamFrame(Kind kind, long streamId, long number, Address from, B
     @Override
     public void encodeToWire(Buffer wire, StreamFrame frame) {
       var multiplexer = frame.from().multiplexer().getBytes(UTF_8);
-      // Growing on demand would allocate and clear twice the size of a block.
-      ((BufferInternal) wire)
-          .unwrap()
-          .capacity(wire.length() + HEADER_BYTES + multiplexer.length + frame.data().length());
       wire.appendByte(frame.kind().code)
           .appendLong(frame.streamId())
           .appendLong(frame.number())
@@ -105,8 +104,6 @@ public record StreamFrame(Kind kind, long streamId, long number, Address from, B
           .appendBytes(multiplexer)
           .appendInt(frame.data().length())
           .appendBuffer(frame.data());
-      // The receiver gets a copy and cannot return this node's memory to its pool.
-      BufferLease.release(frame.data());
     }
 
     @Override

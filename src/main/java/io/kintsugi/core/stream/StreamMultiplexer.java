@@ -154,9 +154,9 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
     return streams.size();
   }
 
-  Function<StreamFrame, Future<Void>> senderTo(StreamFrame.Address peer) {
+  Function<StreamFrame, Future<Void>> senderTo(StreamFrame.Address peer, boolean bulk) {
     return router.isRemote(peer.node())
-        ? router.frameSender(peer.node(), peer.multiplexer())
+        ? router.frameSender(peer.node(), peer.multiplexer(), bulk)
         : eventBus.<StreamFrame>sender(peer.multiplexer(), OPTIONS)::write;
   }
 
@@ -192,7 +192,7 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
               0,
               from,
               StreamFrame.encodeFailure(reason));
-      senderTo(frame.from())
+      senderTo(frame.from(), /* bulk= */ false)
           .apply(response)
           .onFailure(cause -> LOG.trace("Failed to reject frame", cause));
     }

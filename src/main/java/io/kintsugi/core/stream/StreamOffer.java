@@ -4,4 +4,9 @@ package io.kintsugi.core.stream;
 /// [StreamTransport#accept].
 ///
 /// @param multiplexer the bus address of the sender's multiplexer
-public record StreamOffer(String multiplexer, long streamId) {}
+public record StreamOffer(String multiplexer, long streamId) {
+  /// Returns the sender's node.
+  public String node() {
+    return new StreamFrame.Address(multiplexer, streamId).node();
+  }
+}

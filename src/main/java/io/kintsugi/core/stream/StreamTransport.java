@@ -13,6 +13,16 @@ public interface StreamTransport {
   /// The flow-control window for object streams.
   int OBJECT_WINDOW_BYTES = 2 * 1024 * 1024;
 
+  /// A stream with a larger window is *bulk*. Between nodes it has a connection of its own, so that
+  /// requests, heartbeats and small streams do not wait behind its blocks.
+  int MAX_SMALL_WINDOW_BYTES = 128 * 1024;
+
+  /// Returns the window for a stream of known length. A short one needs no further credit, and is
+  /// not bulk.
+  static int windowFor(long lengthBytes, int windowBytes) {
+    return lengthBytes < MAX_SMALL_WINDOW_BYTES / 2 ? MAX_SMALL_WINDOW_BYTES : windowBytes;
+  }
+
   /// The sending end of a push. It has no credit until the offer is accepted.
   ByteStreamSink offer();
 

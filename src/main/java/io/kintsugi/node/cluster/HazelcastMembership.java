@@ -75,9 +75,10 @@ final class HazelcastMembership extends HazelcastClusterManager {
     promise.succeed();
   }
 
+  /// Vert.x takes a member's bulk inbox for a node of its own, and so connects to it separately.
   @Override
-  public void getNodeInfo(String memberId, Completable<NodeInfo> promise) {
-    var address = findBusAddress(memberId);
+  public void getNodeInfo(String nodeId, Completable<NodeInfo> promise) {
+    var address = findBusAddress(nodeId.replace(ClusterRouter.BULK_SUFFIX, ""));
     if (address == null) {
       promise.fail(VertxException.noStackTrace("Not a member of the cluster"));
     } else {

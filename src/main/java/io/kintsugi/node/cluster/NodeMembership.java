@@ -14,6 +14,7 @@ import io.kintsugi.common.sql.SchemaMigrator;
 import io.kintsugi.core.AcceptHookTransport;
 import io.kintsugi.core.ProcessIdentity;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.bus.BusConnections;
 import io.kintsugi.core.bus.ClusterRouter;
 import io.kintsugi.core.bus.VertxMessageBus;
 import io.kintsugi.core.diagnostics.ProcessMeters;
@@ -212,7 +213,7 @@ public final class NodeMembership {
   private static EventBusOptions busOptions(
       ClusterConfig cluster, ClusterCertificates certificates) {
     var options =
-        new EventBusOptions()
+        BusConnections.newOptions()
             .setHost(cluster.address().getHostAddress())
             .setPort(cluster.busPort())
             .setConnectTimeout((int) cluster.peerTimeout().toMillis())

@@ -14,6 +14,7 @@ import io.kintsugi.core.diagnostics.RequestWaits;
 import io.kintsugi.core.format.StripeLayout;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ByteStreamSource;
+import io.kintsugi.core.stream.StreamTransport;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -62,13 +63,14 @@ final class ShardBlockStream {
     shardBytes = segment.shardBytes();
     nextBlock = blocks.firstBlock();
     originWait = RequestWaits.atOrigin(location.originId());
-    source = env.streams().listen(WINDOW_BLOCKS * StripeLayout.BLOCK_BYTES);
-    source.exceptionHandler(cause -> fail(KintsugiException.from(cause)));
-    source.endHandler(_ -> onEnd());
-    source.handler(this::onData);
     long from = stripeLayout.blockOffset(nextBlock);
     long lengthBytes =
         stripeLayout.blockOffset(lastBlock) + stripeLayout.blockBytes(lastBlock) - from;
+    int windowBytes = WINDOW_BLOCKS * StripeLayout.BLOCK_BYTES;
+    source = env.streams().listen(StreamTransport.windowFor(lengthBytes, windowBytes));
+    source.exceptionHandler(cause -> fail(KintsugiException.from(cause)));
+    source.endHandler(_ -> onEnd());
+    source.handler(this::onData);
     var request =
         new ReadShard(
             name,

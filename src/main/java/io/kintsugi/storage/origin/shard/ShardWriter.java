@@ -11,7 +11,6 @@ import io.kintsugi.core.format.StoragePaths;
 import io.kintsugi.core.format.StoragePaths.ShardName;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ByteStreamSource;
-import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
@@ -27,7 +26,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /// Writes one shard from a stream to a new file. The stream is paused during each write, so at most
-/// two stream windows are in memory.
+/// two [windows][ShardWindow] are in memory.
 ///
 /// A crash or a failed stream leaves only an unreferenced file, which garbage collection removes.
 public final class ShardWriter {
@@ -141,7 +140,11 @@ public final class ShardWriter {
   }
 
   private static ByteStreamSource accept(ShardOrigin origin, WriteShard request) {
-    return origin.env().streams().accept(request.body(), StreamTransport.SHARD_WINDOW_BYTES);
+    boolean fromOtherNode = !request.body().node().equals(origin.env().node());
+    var window = ShardWindow.acquire(request.sizeBytes(), fromOtherNode);
+    var source = origin.env().streams().accept(request.body(), window.bytes());
+    source.closed().onComplete(_ -> window.release().run());
+    return source;
   }
 
   private Future<ShardWritten> run() {
