@@ -1,11 +1,14 @@
 package io.kintsugi.bench;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.kintsugi.common.config.CertificateAuthority;
 import java.io.IOException;
 import java.net.Inet4Address;
 import java.net.NetworkInterface;
 import java.net.URI;
+import java.net.URLEncoder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -200,7 +203,8 @@ final class MinioStore implements ComparedStore {
     var path = "/minio/admin/v3/heal/" + bucket;
     var settings = "{\"recursive\":true,\"scanMode\":" + (deep ? 2 : 1) + "}";
     var started = admin.call("POST", path, "forceStart=true", settings);
-    var query = "clientToken=" + JSON.readTree(started).get("clientToken").asText();
+    var token = JSON.readTree(started).get("clientToken").asText();
+    var query = "clientToken=" + URLEncoder.encode(token, UTF_8);
     while (true) {
       var status = JSON.readTree(admin.call("POST", path, query, ""));
       switch (status.get("Summary").asText()) {

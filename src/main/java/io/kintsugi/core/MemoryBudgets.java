@@ -36,6 +36,15 @@ public record MemoryBudgets(long heapBytes) {
     return heapBytes / (200 * MIB);
   }
 
+  /// The blocks that a read requests ahead from each shard. The smaller the heap, the more
+  /// concurrent downloads matter, and the less fewer messages and thread switches do.
+  public int maxReadWindowBlocks() {
+    if (isSmallHeap()) {
+      return 2;
+    }
+    return heapBytes < 3072 * MIB ? 4 : 8;
+  }
+
   public long healBytes() {
     return heapBytes / (isSmallHeap() ? 16 : 8);
   }

@@ -23,9 +23,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Streams consecutive blocks of one shard from its origin. It does not verify them.
 final class ShardBlockStream {
-  /// The flow-control window. A local origin reads half of it per I/O task. With a small heap,
-  /// concurrent downloads matter more than fewer thread switches.
-  static final int WINDOW_BLOCKS = MemoryBudgets.PROCESS.isSmallHeap() ? 2 : 4;
+  /// The flow-control window. A local origin reads half of it per I/O task.
+  static final int WINDOW_BLOCKS = MemoryBudgets.PROCESS.maxReadWindowBlocks();
 
   /// The greatest distance between stripes that are read concurrently.
   private static final int MAX_BLOCK_DISTANCE = 4;
