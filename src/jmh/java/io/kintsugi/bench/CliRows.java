@@ -28,6 +28,13 @@ final class CliRows {
           script("cli-retained", "buckets retained {deleted}"),
           row("cli-restore", 1, 0, "buckets restore of the small objects", CliRows::restore)
               .alone(),
+          row(
+                  "cli-restore-bucket",
+                  1000,
+                  4 * KIB,
+                  "buckets restore of a deleted bucket with {count} objects, without a time",
+                  CliRows::restoreBucket)
+              .alone(),
           script("cli-users", "users add {new}", "keys add --user {new}", "users remove {new}"),
           script("cli-scan", "scan start --bucket {bucket} --mode Deep --watch"),
           script("cli-heal", "heal request {bucket}/{key} --watch"),
@@ -95,6 +102,12 @@ final class CliRows {
     var deletion = RestRows.Deletion.create(side, DataSet.smallInputs(side.chooser()));
     return side.programs()
         .kintsugi("buckets", "restore", deletion.bucket(), "--to", deletion.before());
+  }
+
+  private static Step restoreBucket(EverydaySide side, RowInputs in) throws Exception {
+    var bucket = RestRows.Deletion.create(side, in).bucket();
+    side.s3().call("DELETE", bucket);
+    return side.programs().kintsugi("buckets", "restore", bucket);
   }
 
   private static String mixedBucket(EverydaySide side, RowInputs in) throws Exception {

@@ -13,6 +13,8 @@ import org.jspecify.annotations.NullMarked;
 @NullMarked
 final class DashboardRows {
   private static final int CONNECTIONS = 6;
+  private static final String LATENCY = "s3_request_duration_seconds";
+  private static final String REQUESTS = LATENCY + "_count";
 
   static final List<EverydayRow> ALL =
       List.of(
@@ -105,9 +107,22 @@ final class DashboardRows {
           page(
               "charts",
               10,
-              "monitoring/history?metrics=s3_request_duration_seconds_count&statistic=rate&group_by=operation",
-              "monitoring/history?metrics=s3_request_duration_seconds&statistic=percentiles",
-              "monitoring/history?metrics=gateway_transfers&statistic=sum",
+              history("1h", REQUESTS, "rate&group_by=instance"),
+              history("1h", REQUESTS, "rate&group_by=status"),
+              history("1h", REQUESTS, "rate&group_by=operation"),
+              history("1h", REQUESTS, "increase&group_by=operation,status"),
+              history("1h", LATENCY, "percentiles"),
+              history("1h", LATENCY, "percentiles&group_by=operation"),
+              history("1h", "s3_received_bytes_total,s3_sent_bytes_total", "rate"),
+              history("1h", "shards_repaired_total", "increase"),
+              history("1h", "gateway_transfers", "sum"),
+              history("2m", "gateway_transfers", "sum"),
+              history("1h", "pool_usable_bytes", "avg&group_by=layout"),
+              history("2m", "pool_usable_bytes", "avg&group_by=layout"),
+              history("1h", "stored_bytes", "avg"),
+              history("2m", "stored_bytes", "avg"),
+              history("10m", "pool_full_in_seconds", "avg&group_by=layout"),
+              history("10m", "node_full_in_seconds", "avg&group_by=node"),
               "requests"),
           page(
               "query",
@@ -126,6 +141,11 @@ final class DashboardRows {
               "analytics/workers"));
 
   private DashboardRows() {}
+
+  private static String history(String period, String metrics, String statistic) {
+    return "monitoring/history?points=180&period=%s&metrics=%s&statistic=%s"
+        .formatted(period, metrics, statistic);
+  }
 
   /// @param paths below `/api/v1/` unless they start with a slash; see [RequestTemplate]
   private static EverydayRow page(String name, int loads, String... paths) {

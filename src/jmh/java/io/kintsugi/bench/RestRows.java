@@ -14,6 +14,7 @@ import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
+import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -83,6 +84,22 @@ final class RestRows {
                   "a restore of {count} deleted objects to a time",
                   RestRows::restore)
               .alone(),
+          row(
+                  "rest-bursts",
+                  1000,
+                  4 * KIB,
+                  "10 times list the bursts after {count} deletes",
+                  RestRows::bursts)
+              .alone(),
+          row("rest-zip", 1000, 4 * KIB, "a ZIP of {count} objects of {size}", RestRows::archive)
+              .against("their GETs", RestRows::getEach),
+          row(
+                  "rest-zip-large",
+                  8,
+                  16 * MIB,
+                  "a ZIP of {count} objects of {size}",
+                  RestRows::archive)
+              .against("their GETs", RestRows::getEach),
           row("rest-share", 200, 0, "{count} times create and follow a share link", RestRows::share)
               .alone(),
           row(
@@ -230,6 +247,27 @@ final class RestRows {
       RestSession.awaitCompletion(() -> rest.data(status).path("state").asText());
       check(rest.data(status).path("counts").path("returned").asLong(), in.count());
     };
+  }
+
+  private static Step bursts(EverydaySide side, RowInputs in) throws Exception {
+    var bucket = side.rowFixture(in, () -> Deletion.create(side, in)).bucket();
+    var rest = side.rest();
+    return repeat(10, 1, _ -> rest.call("GET " + BUCKETS + bucket + "/bursts"));
+  }
+
+  private static Step archive(EverydaySide side, RowInputs in) throws Exception {
+    var target = BUCKETS + DataSet.ofRow(side, in).bucket() + "/archive";
+    var pool = side.rest().pool();
+    return () -> {
+      var response = pool.send("GET", target, Map.of(), Payload.EMPTY, false);
+      long contentBytes = in.count() * in.sizeBytes();
+      long receivedBytes = HttpConnectionPool.successful("GET " + target, response).bodyBytes();
+      check(Math.min(receivedBytes, contentBytes), contentBytes);
+    };
+  }
+
+  private static Step getEach(EverydaySide side, RowInputs in) throws Exception {
+    return DataSet.ofRow(side, in).gets(side, in.count(), 1);
   }
 
   private static Step share(EverydaySide side, RowInputs in) throws Exception {
