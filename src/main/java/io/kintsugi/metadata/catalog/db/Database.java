@@ -166,6 +166,16 @@ public final class Database {
     tx.query("SET LOCAL enable_bitmapscan = off").execute();
   }
 
+  /// Runs a query that takes the order of its subqueries from indexes. A bucket that is newer than
+  /// the statistics seems to have one row, so any index on its id would do: each lookup of a key
+  /// could then read and sort the whole bucket.
+  public static Future<RowSet<Row>> runInIndexOrder(
+      SqlClient tx, String sql, @Nullable Object... values) {
+    tx.query("SET LOCAL enable_sort = off").execute();
+    return run(tx, sql, values)
+        .compose(rows -> tx.query("SET LOCAL enable_sort = on").execute().map(rows));
+  }
+
   public static Future<RowSet<Row>> run(SqlClient client, String sql, @Nullable Object... values) {
     return client.preparedQuery(sql).execute(Tuple.from(values));
   }

@@ -231,13 +231,13 @@ final class BucketHistoryQuery {
     int id = bucket.getInteger("bucket_id");
     Database.preferIndexOrder(tx);
     if (page.retained()) {
-      return Database.run(tx, RETAINED, id, startedSeq, key, below, page.max(), page.prefix())
+      return Database.runInIndexOrder(tx, RETAINED, id, startedSeq, key, below, page.max(), page.prefix())
           .map(BucketHistoryQuery::toPage);
     }
     var found =
         page.key() != null
-            ? Database.run(tx, VERSIONS, id, startedSeq, page.key(), below, page.max())
-            : Database.run(
+            ? Database.runInIndexOrder(tx, VERSIONS, id, startedSeq, page.key(), below, page.max())
+            : Database.runInIndexOrder(
                 tx,
                 KEYS,
                 id,

@@ -181,7 +181,7 @@ final class RemovalQuery {
         .compose(first ->
             first.isEmpty()
                 ? Future.succeededFuture(start)
-                : Database.run(
+                : Database.runInIndexOrder(
                         tx,
                         MOSTLY_HIDDEN,
                         bucketId,
@@ -281,7 +281,7 @@ final class RemovalQuery {
   }
 
   private Future<List<Row>> readChanges(@Nullable Instant before, int max) {
-    return Database.run(tx, CHANGES, bucketId, BucketHistoryQuery.toSql(before), max)
+    return Database.runInIndexOrder(tx, CHANGES, bucketId, BucketHistoryQuery.toSql(before), max)
         .map(rows -> SqlRows.map(rows, row -> row));
   }
 

@@ -102,13 +102,13 @@ final class RestoredAccessQuery {
 
   private static Future<RowSet<Row>> findHistories(
       RuntimeEnvironment env, SqlConnection tx, UUID[] versions) {
-    return Database.run(tx, HISTORIES, versions, new String[0])
+    return Database.runInIndexOrder(tx, HISTORIES, versions, new String[0])
         .compose(rows ->
             env.compute(() -> findEqualEtags(rows))
                 .compose(equal ->
                     equal.length == 0
                         ? Future.succeededFuture(rows)
-                        : Database.run(tx, HISTORIES, versions, equal)));
+                        : Database.runInIndexOrder(tx, HISTORIES, versions, equal)));
   }
 
   private static String[] findEqualEtags(RowSet<Row> rows) {

@@ -80,7 +80,7 @@ final class RetainedVersionWalk {
               FROM version WHERE version_id = r.version_id OFFSET 0) v),
       present AS MATERIALIZED (
         SELECT d.data FROM scope, (SELECT DISTINCT key FROM page WHERE shared) r, LATERAL (
-          SELECT lv.data FROM %2$s AND %3$s
+          (SELECT lv.data FROM %2$s AND %3$s ORDER BY l.seq)
           UNION ALL SELECT coalesce(data_id, version_id) FROM version n
                      WHERE n.bucket_id = $1 AND n.key = r.key AND noncurrent
           UNION ALL SELECT coalesce(data_id, version_id) FROM object o JOIN version USING (version_id)
@@ -105,7 +105,7 @@ final class RetainedVersionWalk {
                WHEN %4$s
                  OR (SELECT true FROM object o WHERE o.bucket_id = $1 AND o.key = r.key)
                  OR (SELECT true FROM %2$s AND %3$s ORDER BY l.seq LIMIT 1) THEN 'ABSENT_VERSION'
-               ELSE 'ABSENT_OBJECT' END AS standing
+               ELSE 'ABSENT_OBJECT' END AS past_state
         FROM scope, page r
        UNION ALL SELECT NULL, NULL, NULL, NULL, NULL, NULL
         FROM (SELECT key, version_id FROM expected_retained WHERE %1$s) e
@@ -122,7 +122,7 @@ final class RetainedVersionWalk {
       "SELECT version_id FROM object WHERE bucket_id = $1 AND key = $2";
 
   /// What a retained version was at the restored time.
-  private enum Standing {
+  private enum PastState {
     UNSELECTED,
     /// It was current, or is the last content of an object that was created during the emptying.
     CURRENT,
@@ -192,7 +192,7 @@ final class RetainedVersionWalk {
   Future<Progress> runPage(SqlConnection tx) {
     var scope = restore.scope();
     Database.preferIndexOrder(tx);
-    return Database.run(
+    return Database.runInIndexOrder(
             tx,
             PAGE,
             bucketId,
@@ -276,18 +276,18 @@ final class RetainedVersionWalk {
   }
 
   private boolean comesBack(Row row) {
-    var standing = standingOf(row);
+    var state = pastStateOf(row);
     return revives
-        && (standing == Standing.CURRENT || (versioned && standing == Standing.NONCURRENT));
+        && (state == PastState.CURRENT || (versioned && state == PastState.NONCURRENT));
   }
 
   private void countIfLeftBehind(Row row) {
-    var standing = standingOf(row);
+    var state = pastStateOf(row);
     boolean restored =
-        standing == Standing.CURRENT || standing == Standing.COPIED || comesBack(row);
-    if (!restored && standing != Standing.UNSELECTED && !row.getBoolean("marker")) {
+        state == PastState.CURRENT || state == PastState.COPIED || comesBack(row);
+    if (!restored && state != PastState.UNSELECTED && !row.getBoolean("marker")) {
       increment(
-          standing == Standing.ABSENT_OBJECT
+          state == PastState.ABSENT_OBJECT
               ? BucketRestoreContract.LEFT_OBJECTS
               : BucketRestoreContract.LEFT_VERSIONS);
     }
@@ -296,13 +296,13 @@ final class RetainedVersionWalk {
   private void count(Row row, Set<String> written, Map<String, RestoredAccess> accessById) {
     var access = accessById.get(SqlRows.hexOrNull(row, "version_id"));
     if (access == null) {
-      if (row.getBoolean("marker") && standingOf(row) == Standing.CURRENT) {
+      if (row.getBoolean("marker") && pastStateOf(row) == PastState.CURRENT) {
         increment(BucketRestoreContract.HIDDEN);
       }
       return;
     }
     boolean restored = restore.scope().dryRun() || written.contains(keyOf(row));
-    if (standingOf(row) == Standing.NONCURRENT) {
+    if (pastStateOf(row) == PastState.NONCURRENT) {
       increment(
           restored ? BucketRestoreContract.OLD_VERSIONS : BucketRestoreContract.LEFT_VERSIONS);
       return;
@@ -321,7 +321,7 @@ final class RetainedVersionWalk {
     return row.getString("key");
   }
 
-  private static Standing standingOf(Row row) {
-    return Standing.valueOf(row.getString("standing"));
+  private static PastState pastStateOf(Row row) {
+    return PastState.valueOf(row.getString("past_state"));
   }
 }
