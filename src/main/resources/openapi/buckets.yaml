@@ -185,6 +185,7 @@ components:
               description: Incomplete multipart uploads, which count towards max_objects
             retained_bytes: {type: integer, description: "What soft delete retains, in addition to bytes"}
             retained_objects: {type: integer, description: Retained versions and delete markers}
+            covered_bytes: {type: integer, description: The part of bytes that a restore has copied. It counts for no quota}
             counted_objects: {type: integer, description: What counts towards max_objects}
           required: [bytes, objects, part_bytes, delete_markers, uploads]
           additionalProperties: false

@@ -120,6 +120,7 @@ class FullStopUpgradeScenario {
           "retained_bytes",
           "retained_objects",
           "counted_objects",
+          "covered_bytes",
           "used");
 
   @TempDir Path root;

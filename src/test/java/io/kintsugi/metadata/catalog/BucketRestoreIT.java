@@ -397,11 +397,12 @@ class BucketRestoreIT {
     assertThat(refusal(WITHOUT_TIME)).contains("restored or purged");
   }
 
-  @Test
-  void restoredObjectsCountOnceForTheQuota() {
-    create("soft-limited");
+  @ParameterizedTest
+  @ValueSource(strings = {"soft-limited", "versioned-limited", "soft-versioned-limited"})
+  void restoredObjectsCountOnceForTheQuota(String kind) {
+    create(kind);
     catalog.sql(
-        "UPDATE bucket SET quota_objects = 6, quota_bytes = 600 WHERE name = 'soft-limited'");
+        "UPDATE bucket SET quota_objects = 6, quota_bytes = 600 WHERE name = '" + kind + "'");
     put("1", "2", "3", "4", "5");
     var good = now();
     for (int round = 0; round < 2; round++) {
@@ -411,6 +412,25 @@ class BucketRestoreIT {
       assertThat(List.of(usage.countedObjects(), usage.countedBytes())).containsExactly(5L, 500L);
     }
     put("6");
+    assertThat(countMiscounted()).isZero();
+  }
+
+  @Test
+  void coveredVersionsCanBeDeletedFromAFullBucket() {
+    create("soft-versioned-full");
+    catalog.sql("UPDATE bucket SET quota_objects = 1 WHERE name = 'soft-versioned-full'");
+    var original = catalog.put(session, bucket, "key").versionId();
+    var good = now();
+    var deletion = new DeleteObjects(bucket, List.of(new DeleteKey("key", null, WritePrecondition.NONE)));
+    var marker = catalog.call(CatalogContract.DELETE_OBJECTS, deletion).keys().getFirst().markerId();
+    run(to(good));
+
+    var ids = Stream.of(original, marker).map(id -> new DeleteKey("key", id, WritePrecondition.NONE)).toList();
+    catalog.call(CatalogContract.DELETE_OBJECTS, new DeleteObjects(bucket, ids));
+
+    var usage = catalog.call(CatalogContract.GET_BUCKET, new GetBucket(bucket)).usage();
+    assertThat(List.of(usage.objects(), usage.markers(), usage.coveredVersions()))
+        .containsExactly(1L, 0L, 0L);
     assertThat(countMiscounted()).isZero();
   }
 

@@ -63,6 +63,13 @@ public final class BucketUsageAudit {
               UNION ALL SELECT bucket_id, -shared_retained FROM bucket_usage) item
        GROUP BY bucket_id HAVING sum(shared) <> 0
       UNION ALL
+      SELECT format('bucket %s lacks %s covered versions and %s bytes', bucket_id, sum(n), sum(bytes))
+        FROM (SELECT bucket_id, 1, size_bytes FROM version
+               WHERE deleted_seq IS NULL AND attributes ->> 'covered' IS NOT NULL
+              UNION ALL SELECT bucket_id, -covered_versions, -covered_bytes FROM bucket_usage)
+             item(bucket_id, n, bytes)
+       GROUP BY bucket_id HAVING sum(n) <> 0 OR sum(bytes) <> 0
+      UNION ALL
       SELECT format('version %s has wrong references or segments', coalesce(id, version_id))
         FROM used FULL JOIN version ON version_id = id
         LEFT JOIN (SELECT DISTINCT owner_id FROM segment WHERE live) s ON owner_id = version_id

@@ -17,6 +17,9 @@ import com.fasterxml.jackson.annotation.Nulls;
 /// @param retainedBytes the size of the data that only those versions use
 /// @param sharedRetained the retained versions whose data another version counts, as after a
 ///   restore
+/// @param coveredVersions those of the `objects` that a restore has copied, and of the `markers`
+///   that it has undone
+/// @param coveredBytes the size of those versions
 public record BucketUsage(
     long objects,
     long bytes,
@@ -27,14 +30,16 @@ public record BucketUsage(
     @JsonSetter(nulls = Nulls.AS_EMPTY) long extraEntries,
     @JsonSetter(nulls = Nulls.AS_EMPTY) long retainedVersions,
     @JsonSetter(nulls = Nulls.AS_EMPTY) long retainedBytes,
-    @JsonSetter(nulls = Nulls.AS_EMPTY) long sharedRetained) {
+    @JsonSetter(nulls = Nulls.AS_EMPTY) long sharedRetained,
+    @JsonSetter(nulls = Nulls.AS_EMPTY) long coveredVersions,
+    @JsonSetter(nulls = Nulls.AS_EMPTY) long coveredBytes) {
   public static final BucketUsage ZERO = new BucketUsage(0, 0, 0, 0, 0, 0);
   public static final BucketUsage MARKER = new BucketUsage(0, 0, 0, 1, 0, 0);
   public static final BucketUsage UPLOAD = new BucketUsage(0, 0, 0, 0, 1, 0);
 
   public BucketUsage(
       long objects, long bytes, long partBytes, long markers, long uploads, long parts) {
-    this(objects, bytes, partBytes, markers, uploads, parts, 0, 0, 0, 0);
+    this(objects, bytes, partBytes, markers, uploads, parts, 0, 0, 0, 0, 0, 0);
   }
 
   public static BucketUsage ofVersion(long sizeBytes) {
@@ -50,22 +55,22 @@ public record BucketUsage(
   }
 
   public static BucketUsage ofRetained(long versions, long sizeBytes, long shared) {
-    return new BucketUsage(0, 0, 0, 0, 0, 0, 0, versions, sizeBytes, shared);
+    return new BucketUsage(0, 0, 0, 0, 0, 0, 0, versions, sizeBytes, shared, 0, 0);
   }
 
   /// Returns what counts towards a limit on bytes.
   public long countedBytes() {
-    return bytes + retainedBytes;
+    return bytes + retainedBytes - coveredBytes;
   }
 
   /// Returns what counts towards a limit on objects. An upload counts as the object it will become.
   public long countedObjects() {
-    return objects + markers + uploads + retainedVersions - sharedRetained;
+    return objects + markers + uploads + retainedVersions - sharedRetained - coveredVersions;
   }
 
   /// Measures the metadata, which takes space even if the objects are empty.
   public long entries() {
-    return countedObjects() + sharedRetained + parts + extraEntries;
+    return objects + markers + uploads + retainedVersions + parts + extraEntries;
   }
 
   /// Counts the versions that take space in the pool.
@@ -84,7 +89,9 @@ public record BucketUsage(
         entries,
         retainedVersions,
         retainedBytes,
-        sharedRetained);
+        sharedRetained,
+        coveredVersions,
+        coveredBytes);
   }
 
   public BucketUsage plus(BucketUsage other) {
@@ -106,6 +113,8 @@ public record BucketUsage(
         extraEntries + sign * other.extraEntries,
         retainedVersions + sign * other.retainedVersions,
         retainedBytes + sign * other.retainedBytes,
-        sharedRetained + sign * other.sharedRetained);
+        sharedRetained + sign * other.sharedRetained,
+        coveredVersions + sign * other.coveredVersions,
+        coveredBytes + sign * other.coveredBytes);
   }
 }

@@ -19,6 +19,9 @@ public final class VersionAttributes {
   /// Marks a multipart upload that was started over REST, and is therefore aborted when it is idle.
   public static final String REST_UPLOAD = "rest-upload";
 
+  /// Marks a version that a restore has copied, or a delete marker that it has undone.
+  public static final String COVERED = "covered";
+
   /// Followed by the key of a tag.
   public static final String TAG_PREFIX = "tag:";
 

@@ -25,7 +25,7 @@ final class UserQuotaRepository {
       """
       SELECT name, max_bytes, %s, coalesce(bytes, 0), coalesce(buckets, 0)
         FROM (SELECT * FROM user_quota WHERE name $filter) q FULL JOIN (
-          SELECT owner AS name, sum(bytes + retained_bytes)::bigint AS bytes,
+          SELECT owner AS name, sum(bytes + retained_bytes - covered_bytes)::bigint AS bytes,
                  count(*) FILTER (WHERE NOT starts_with(name, '.')) AS buckets
             FROM bucket LEFT JOIN bucket_usage USING (bucket_id)
            WHERE owner $filter GROUP BY owner) owned USING (name)

@@ -7,6 +7,7 @@ import io.kintsugi.common.transfer.MetadataEntries;
 import io.kintsugi.contract.model.bucket.BucketQuota;
 import io.kintsugi.contract.model.bucket.BucketUsage;
 import io.kintsugi.contract.model.bucket.QuotaUsage;
+import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
 import io.kintsugi.metadata.catalog.quota.ExtraEntryRecount;
@@ -32,15 +33,16 @@ public final class BucketUsageCounters {
   /// Selects the quota and usage of the row of `bucket` that is in scope.
   public static final String COLUMNS =
       "quota_bytes, quota_objects, (SELECT ARRAY[objects, bytes, part_bytes, markers, uploads, parts,"
-          + " extra_entries, retained_versions, retained_bytes, shared_retained] FROM bucket_usage c"
-          + " WHERE c.bucket_id = bucket.bucket_id) AS usage";
+          + " extra_entries, retained_versions, retained_bytes, shared_retained, covered_versions,"
+          + " covered_bytes] FROM bucket_usage c WHERE c.bucket_id = bucket.bucket_id) AS usage";
 
   /// Selects the total usage of that bucket's owner followed by the limit on it, if there is one.
   public static final String OWNER_QUOTA =
       """
       (SELECT (SELECT ARRAY[sum(objects), sum(bytes), sum(part_bytes), sum(markers), sum(uploads),
                             sum(parts), sum(extra_entries), sum(retained_versions),
-                            sum(retained_bytes), sum(shared_retained), q.max_bytes]::bigint[]
+                            sum(retained_bytes), sum(shared_retained), sum(covered_versions),
+                            sum(covered_bytes), q.max_bytes]::bigint[]
                  FROM bucket owned JOIN bucket_usage USING (bucket_id) WHERE owned.owner = q.name)
          FROM user_quota q WHERE q.name = bucket.owner AND q.max_bytes IS NOT NULL) AS owner_quota
       """;
@@ -54,60 +56,76 @@ public final class BucketUsageCounters {
           + " (SELECT max_bytes FROM user_quota q WHERE q.name = bucket.owner)) IS NOT NULL"
           + " AND NOT is_replica_bucket(bucket.name)";
 
+  private static final String IS_COVERED =
+      "attributes ->> '%s' IS NOT NULL".formatted(VersionAttributes.COVERED);
+
+  private static final String ADD_COVERED =
+      "UPDATE bucket_usage SET covered_versions = covered_versions + $2,"
+          + " covered_bytes = covered_bytes + $3 WHERE bucket_id = $1";
+
   /// Subtracts the versions `$1` and adds `$2` to `$12`. Returns the buckets with a quota that
   /// changed. The subqueries of [#QUOTAS] do not see the update, so they yield the previous usage.
+  /// The growth omits that a deleted version is no longer covered, which must not fail its deletion.
   private static final String APPLY =
       """
       WITH delta AS (
         SELECT bucket_id, sum(a) AS objects, sum(b) AS bytes, sum(c) AS part_bytes,
                sum(d) AS markers, sum(e) AS uploads, sum(f) AS parts, sum(g) AS extra,
-               sum(h) AS kept, sum(i) AS kept_bytes, sum(j) AS shared
-          FROM (SELECT * FROM unnest($2::int[], $3::bigint[], $4::bigint[], $5::bigint[],
+               sum(h) AS kept, sum(i) AS kept_bytes, sum(j) AS shared,
+               sum(k) AS covered, sum(l) AS covered_bytes
+          FROM (SELECT *, 0, 0 FROM unnest($2::int[], $3::bigint[], $4::bigint[], $5::bigint[],
                                      $6::bigint[], $7::bigint[], $8::bigint[], $9::bigint[],
                                      $10::bigint[], $11::bigint[], $12::bigint[])
                 UNION ALL
                 SELECT v.bucket_id, v.marker::int - 1, -v.size_bytes, 0, -(v.marker::int), 0, 0,
-                       CASE WHEN v.retained THEN 0 ELSE -%s END, v.retained::int, 0, 0
+                       CASE WHEN v.retained THEN 0 ELSE -%s END, v.retained::int, 0, 0,
+                       -covered, -covered * v.size_bytes
                   FROM unnest($1::uuid[]) AS u(id), LATERAL (
-                    SELECT * FROM version WHERE version_id = u.id OFFSET 0) v)
-               AS item(bucket_id, a, b, c, d, e, f, g, h, i, j)
+                    SELECT *, (%s)::int AS covered FROM version WHERE version_id = u.id OFFSET 0) v)
+               AS item(bucket_id, a, b, c, d, e, f, g, h, i, j, k, l)
          GROUP BY bucket_id
       ), updated AS (
         INSERT INTO bucket_usage AS c SELECT * FROM delta
-         WHERE 0 <> ANY (ARRAY[objects, bytes, part_bytes, markers, uploads, parts, extra, kept, kept_bytes, shared])
+         WHERE 0 <> ANY (ARRAY[objects, bytes, part_bytes, markers, uploads, parts, extra, kept, kept_bytes, shared,
+                               covered])
         ON CONFLICT (bucket_id) DO UPDATE SET objects = c.objects + excluded.objects,
           bytes = c.bytes + excluded.bytes, part_bytes = c.part_bytes + excluded.part_bytes,
           markers = c.markers + excluded.markers, uploads = c.uploads + excluded.uploads,
           parts = c.parts + excluded.parts, extra_entries = c.extra_entries + excluded.extra_entries,
           retained_versions = c.retained_versions + excluded.retained_versions,
           retained_bytes = c.retained_bytes + excluded.retained_bytes,
-          shared_retained = c.shared_retained + excluded.shared_retained
+          shared_retained = c.shared_retained + excluded.shared_retained,
+          covered_versions = c.covered_versions + excluded.covered_versions,
+          covered_bytes = c.covered_bytes + excluded.covered_bytes
       )
       SELECT ARRAY[objects, bytes, part_bytes, markers, uploads, parts, extra, kept, kept_bytes, shared]::bigint[]
              AS growth, d.bucket_id, b.*
         FROM delta d, LATERAL (
           SELECT %s FROM bucket WHERE bucket_id = d.bucket_id AND %s OFFSET 0) b
       """
-          .formatted(MetadataEntries.ofVersionRow("v"), QUOTAS, HAS_QUOTA);
+          .formatted(MetadataEntries.ofVersionRow("v"), IS_COVERED, QUOTAS, HAS_QUOTA);
 
   private static final String RECOUNT =
       """
       INSERT INTO bucket_usage SELECT * FROM (
-        SELECT bucket_id, sum(a), sum(b), sum(c), sum(d), sum(e), sum(f), 0, sum(g), sum(h), sum(i)
+        SELECT bucket_id, sum(a), sum(b), sum(c), sum(d), sum(e), sum(f), 0, sum(g), sum(h), sum(i),
+               count(covered_bytes), coalesce(sum(covered_bytes), 0)
           FROM (SELECT bucket_id, 1 - marker::int, size_bytes, 0::bigint, marker::int, 0, 0, 0, 0,
-                       coalesce(count_shared(live_references, retained_references), 0)
+                       coalesce(count_shared(live_references, retained_references), 0),
+                       CASE WHEN %s THEN size_bytes END
                   FROM version WHERE deleted_seq IS NULL
                 UNION ALL SELECT bucket_id, 0, 0, 0, 0, 0, 0, retained::int,
                                  size_bytes * (holds_data(v) AND coalesce(live_references, 0) = 0)::int,
-                                 coalesce(count_shared(live_references, retained_references), 0)
+                                 coalesce(count_shared(live_references, retained_references), 0), NULL
                             FROM version v WHERE deleted_seq IS NOT NULL
-                UNION ALL SELECT bucket_id, 0, 0, 0, 0, 1, 0, 0, 0, 0 FROM upload WHERE state = 'open'
-                UNION ALL SELECT bucket_id, 0, size_bytes, size_bytes, 0, 0, 1, 0, 0, 0
+                UNION ALL SELECT bucket_id, 0, 0, 0, 0, 1, 0, 0, 0, 0, NULL FROM upload WHERE state = 'open'
+                UNION ALL SELECT bucket_id, 0, size_bytes, size_bytes, 0, 0, 1, 0, 0, 0, NULL
                             FROM part JOIN upload USING (upload_id))
-               AS item(bucket_id, a, b, c, d, e, f, g, h, i)
+               AS item(bucket_id, a, b, c, d, e, f, g, h, i, covered_bytes)
          GROUP BY bucket_id OFFSET 0) total
        WHERE bucket_id IN (SELECT bucket_id FROM bucket)
-      """;
+      """
+          .formatted(IS_COVERED);
 
   private final Map<Integer, BucketUsage> deltas = new HashMap<>();
 
@@ -176,6 +194,11 @@ public final class BucketUsageCounters {
     return GarbageQuota.add(tx, bucketId, row.getString("owner"), discarded);
   }
 
+  /// Counts versions that have just become covered. It must follow [ChangeSequencer#append].
+  public static Future<?> addCovered(SqlConnection tx, int bucketId, long versions, long bytes) {
+    return Database.run(tx, ADD_COVERED, bucketId, versions, bytes);
+  }
+
   public static void requireRoom(QuotaUsage quota, BucketUsage growth) {
     var failure = quota.check(growth);
     if (failure != null) {
@@ -205,7 +228,7 @@ public final class BucketUsageCounters {
 
   private static BucketUsage toUsage(Row row, String column) {
     var counts = row.getArrayOfLongs(column);
-    // The totals of several buckets have no quota, and lack the last counter.
+    // A growth, and the totals of several buckets, which have no quota, lack the last counters.
     return counts == null || counts[0] == null
         ? BucketUsage.ZERO
         : new BucketUsage(
@@ -218,7 +241,9 @@ public final class BucketUsageCounters {
             counts[6],
             counts[7],
             counts[8],
-            counts.length > 9 ? counts[9] : 0);
+            counts.length > 9 ? counts[9] : 0,
+            counts.length > 11 ? counts[10] : 0,
+            counts.length > 11 ? counts[11] : 0);
   }
 
   /// Returns null unless the row has [#OWNER_QUOTA] and the owner has a limit.

@@ -31,6 +31,7 @@ import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
+import io.kintsugi.metadata.catalog.object.CoveredVersions;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.metadata.catalog.object.RetentionCap;
@@ -334,7 +335,7 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
     return BucketHistoryQuery.readPage(tx, bucket, scope, task.getLong("started_seq"), listing)
         .compose(page ->
             findAccess(tx, restore, bucket, page.rows())
-                .compose(access -> apply(tx, restore, page.rows(), access))
+                .compose(access -> apply(tx, restore, bucket, page.rows(), access))
                 .compose(sums ->
                     advance(tx, restore, page.next() == null ? sequel : page.next(), sums)));
   }
@@ -391,7 +392,11 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
 
   /// Returns the restore's new counts.
   private Future<JsonObject> apply(
-      SqlConnection tx, Restore restore, List<Row> page, Map<String, RestoredAccess> accessById) {
+      SqlConnection tx,
+      Restore restore,
+      Row bucket,
+      List<Row> page,
+      Map<String, RestoredAccess> accessById) {
     var counts = new HashMap<>(restore.counts());
     var writes = new ArrayList<SharedVersion>();
     var labelsOfWrites = new ArrayList<List<String>>();
@@ -418,7 +423,12 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
     var written =
         writes.isEmpty()
             ? Future.succeededFuture(new ShareResults(List.of()))
-            : new ShareTransaction(request, env, lockCap, attributes).run(tx);
+            : CoveredVersions.markAndWrite(
+                tx,
+                bucket.getInteger("bucket_id"),
+                request.bucket(),
+                writes,
+                () -> new ShareTransaction(request, env, lockCap, attributes).run(tx));
     return written.map(shared -> {
       for (int i = 0; i < writes.size(); i++) {
         boolean committed = shared.results().get(i).outcome() == ShareOutcome.COMMITTED;

@@ -28,8 +28,10 @@ public final class QuotaFormat {
 
   public static String formatSize(JsonNode holder) {
     var limit = holder.at("/quota/max_bytes");
-    long retained = limit.isNumber() ? holder.at("/usage/retained_bytes").asLong() : 0;
-    return formatUsage(holder.at("/usage/bytes").asLong() + retained, limit, UnitFormat::bytes);
+    var usage = holder.path("usage");
+    long adjustment = usage.path("retained_bytes").asLong() - usage.path("covered_bytes").asLong();
+    long used = usage.path("bytes").asLong() + (limit.isNumber() ? adjustment : 0);
+    return formatUsage(used, limit, UnitFormat::bytes);
   }
 
   /// Formats usage as `8.0 GB`, or as `8.0 GB of 10.0 GB (80%)` if there is a limit.

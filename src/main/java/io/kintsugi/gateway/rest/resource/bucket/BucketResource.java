@@ -471,6 +471,7 @@ public record BucketResource(RuntimeEnvironment env) {
         .put("uploads", usage.uploads())
         .put("retained_bytes", usage.retainedBytes())
         .put("retained_objects", usage.retainedVersions())
+        .put("covered_bytes", usage.coveredBytes())
         .put("counted_objects", usage.countedObjects());
   }
 
