@@ -5,13 +5,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.BufferLease;
+import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.kintsugi.gateway.web.DownloadWindow;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
-import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerResponse;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.time.Instant;
 import java.util.HashSet;
 import java.util.Set;
@@ -26,17 +27,25 @@ final class ZipResponseWriter {
     void run() throws IOException;
   }
 
+  /// Calls zlib once per 64 KiB instead of once per 512 bytes.
+  private static final class StoringZipStream extends ZipOutputStream {
+    StoringZipStream(OutputStream output) {
+      super(output);
+      buf = new byte[64 << 10];
+      setLevel(Deflater.NO_COMPRESSION);
+    }
+  }
+
   private final RuntimeEnvironment env;
   private final HttpServerResponse response;
   private final ByteArrayOutputStream output = new ByteArrayOutputStream();
-  private final ZipOutputStream zip = new ZipOutputStream(output);
+  private final ZipOutputStream zip = new StoringZipStream(output);
   private final Set<String> folders = new HashSet<>();
   private Future<Void> written = Future.succeededFuture();
 
   ZipResponseWriter(RuntimeEnvironment env, HttpServerResponse response) {
     this.env = env;
     this.response = response;
-    zip.setLevel(Deflater.NO_COMPRESSION);
   }
 
   Future<Void> add(String name, Instant modified, DownloadWindow content) {
@@ -88,7 +97,7 @@ final class ZipResponseWriter {
             .compose(_ ->
                 env.compute(() -> {
                   step.run();
-                  var bytes = Buffer.buffer(output.toByteArray());
+                  var bytes = ZeroCopyBuffers.wrap(output.toByteArray());
                   output.reset();
                   return bytes;
                 }))
