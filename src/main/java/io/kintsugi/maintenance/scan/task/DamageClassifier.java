@@ -89,6 +89,11 @@ public final class DamageClassifier {
 
   /// Returns what a deep check reports for a shard that matches the catalog.
   static ShardFinding intactFinding(Segment segment, ShardLocation location) {
+    return healthyFinding(segment, location, segment.shardSha256().get(location.index()));
+  }
+
+  static ShardFinding healthyFinding(
+      Segment segment, ShardLocation location, @Nullable String shardSha256) {
     return new ShardFinding(
         shardName(segment, location),
         segment.shardBytes(),
@@ -97,7 +102,7 @@ public final class DamageClassifier {
         false,
         false,
         segment.footerSha256(),
-        segment.shardSha256().get(location.index()),
+        shardSha256,
         0);
   }
 

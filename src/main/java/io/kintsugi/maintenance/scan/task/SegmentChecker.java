@@ -56,7 +56,8 @@ final class SegmentChecker {
         });
   }
 
-  /// Adds a finding for every packed shard, including the healthy ones.
+  /// Adds a finding for every packed shard, including the healthy ones. The origin compares footers
+  /// itself and reports only unhealthy records.
   Future<Void> verifyPackedShards(List<SegmentRow> rows, Map<String, ShardFinding> findings) {
     var refs = new ArrayList<PackVerifyClient.RecordRef>();
     for (var row : rows) {
@@ -66,7 +67,7 @@ final class SegmentChecker {
           refs.add(toRecordRef(row.segment(), location, packed));
           findings.put(
               DamageClassifier.shardName(row.segment(), location),
-              healthyFinding(row.segment(), location));
+              DamageClassifier.healthyFinding(row.segment(), location, /* shardSha256= */ null));
         }
       }
     }
@@ -97,19 +98,6 @@ final class SegmentChecker {
             packed.offset(),
             packed.sizeBytes(),
             segment.footerSha256()));
-  }
-
-  /// The origin compares footers itself and reports only unhealthy records.
-  private static ShardFinding healthyFinding(Segment segment, ShardLocation location) {
-    return new ShardFinding(
-        DamageClassifier.shardName(segment, location),
-        segment.shardBytes(),
-        ShardStatus.HEALTHY,
-        null,
-        false,
-        false,
-        segment.footerSha256(),
-        0);
   }
 
   /// Reads one segment at a time, and its shards in parallel.
