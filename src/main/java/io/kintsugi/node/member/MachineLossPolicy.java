@@ -68,7 +68,7 @@ final class MachineLossPolicy {
       add(
           UNKNOWN,
           "The catalog has not reported where the shards are.",
-          "Run `kintsugi system catalog`.");
+          "Check the state of the catalog (`kintsugi system catalog`).");
     } else {
       judgeShards(seen.durability(), seen.origins());
       judgeWrites(seen.buckets(), seen.origins());
@@ -94,7 +94,7 @@ final class MachineLossPolicy {
       add(
           survives,
           "The node %s does not respond.".formatted(name),
-          "Start it, or check the network. If it is gone, replace it or run `kintsugi nodes remove %s`."
+          "Start it, or check the network. If it is gone, replace it or remove it (`kintsugi nodes remove %s`)."
               .formatted(name));
     }
     if (down.isEmpty() && survives == NO) {
@@ -119,7 +119,7 @@ final class MachineLossPolicy {
   }
 
   private void judgeDatabase(@Nullable DatabaseStatus database) {
-    var remedy = "`kintsugi nodes` shows the standbys.";
+    var remedy = "The list of nodes shows the standbys (`kintsugi nodes`).";
     var replication = database == null ? null : database.replication();
     if (database == null || replication == null) {
       add(UNKNOWN, "No single primary of the database responds.", remedy);
@@ -170,7 +170,7 @@ final class MachineLossPolicy {
                 NO,
                 "Objects in the bucket %s have no shards to spare for a machine."
                     .formatted(bucket.bucket()),
-                "Wait for the repair, or run `kintsugi durability` if there is none."));
+                "Wait for the repair. If there is none, check the redundancy of the bucket (`kintsugi durability`)."));
   }
 
   private void judgeWrites(BucketList buckets, List<OriginState> origins) {
@@ -187,7 +187,7 @@ final class MachineLossPolicy {
         add(
             NO,
             "Without %s, too few disks would accept writes.".formatted(lost),
-            "Run `kintsugi origins`, and repair or add disks on the other machines.");
+            "Check the origins (`kintsugi origins`), and repair or add disks on the other machines.");
         return;
       }
     }
