@@ -847,6 +847,20 @@ class KintsugiCliTest {
   }
 
   @Test
+  void importSummaryNamesTheUsersThatWereLeftOut() throws Exception {
+    var task =
+        """
+        {"id": "import-1", "state": "idle", "users": true,
+         "pass": {"ended_at": "2030-01-01T10:00:00Z", "left_out_users": %s}}\
+        """;
+    var leftOut = task.formatted("{\"count\": 2, \"names\": [\"ann\", \"bob\"]}");
+    assertThat(runWithData(leftOut, "import", "status", "import-1").out())
+        .contains("Users and keys left out (2): ann, bob");
+    assertThat(runWithData(task.formatted("null"), "import", "status", "import-1").out())
+        .contains("No users or keys were imported.");
+  }
+
+  @Test
   void inviteWritesOnlyTheInvitationToStdout() throws Exception {
     var result = runWithData("{\"invitation\":\"x\"}", "replication", "invite", "--endpoint=e");
     assertThat(result.out()).isEqualTo("x\n");
