@@ -58,6 +58,7 @@ class ReplicaRestoreIT {
         this::restoreBucketThatItsApplicationHasCreatedAgain,
         this::restoreBucketThatWasRestoredHereBefore,
         this::restoreFromAPausedReplica,
+        this::changeAccessBeforeTheReplicaFollowsAgain,
         this::demoteDuringARestore);
   }
 
@@ -206,6 +207,32 @@ class ReplicaRestoreIT {
     assertThat(keysOf("drafts")).containsExactly("added", "edited", "lost");
     keysOf("drafts").forEach(key -> assertThat(a.store().get("drafts", key)).isEqualTo(GOOD));
     assertReplicaFollowsAgain();
+  }
+
+  private void changeAccessBeforeTheReplicaFollowsAgain() throws Exception {
+    a.store().createBucket("shared");
+    a.store().put("shared", "memo", GOOD);
+    var to = awaitReplica();
+    a.s3().deleteObject(r -> r.bucket("shared").key("memo"));
+    a.s3().deleteBucket(r -> r.bucket("shared"));
+    awaitReplica();
+    var policy =
+        """
+        {"Version": "2012-10-17", "Statement": [{"Effect": "Deny", "Principal": "*",
+          "Action": "s3:GetObject", "Resource": "arn:aws:s3:::shared/secret"}]}
+        """;
+
+    b.runCommand("replication pause");
+    try {
+      restore("shared --accept-risk incomplete-copy,wider-access --to " + to);
+      a.s3().putBucketPolicy(r -> r.bucket("shared").policy(policy));
+    } finally {
+      b.runCommand("replication resume");
+    }
+
+    awaitReplica();
+    assertReplicaFollowsAgain();
+    assertThat(b.runCommand("replication kept").out()).doesNotContain("shared");
   }
 
   /// After the cancellation, only the replica has the restored objects, and holds their deletion.
