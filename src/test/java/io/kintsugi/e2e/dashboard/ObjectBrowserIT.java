@@ -214,6 +214,20 @@ class ObjectBrowserIT extends DashboardFixture {
   }
 
   @Test
+  void folderOfATreeIsDownloadedAsAnArchive() throws IOException {
+    Stream.of("album/a", "album/in/b", "albums").forEach(key -> put(TREE, key, key));
+    open("buckets?tree=files");
+    select("album/");
+    browser.click("Download selected");
+    var file = temp.resolve("downloads/files.zip");
+    await().until(() -> Files.exists(file) && Files.size(file) > 0);
+    try (var zip = new ZipFile(file.toFile())) {
+      assertThat(zip.stream().map(ZipEntry::getName)).containsExactly("album/a", "album/in/b");
+      assertThat(zip.getInputStream(zip.getEntry("album/in/b"))).hasContent("album/in/b");
+    }
+  }
+
+  @Test
   void shareLinkOfATreeNeverGivesALaterFileOfTheSameName() {
     put(TREE, "report", "public");
     var link = admin("POST", TREE + "/share?key=report", ONE_DAY).getString("path");
