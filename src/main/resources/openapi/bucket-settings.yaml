@@ -203,6 +203,7 @@ components:
           items: {type: string}
           description: Those S3 actions on the bucket and its other settings that the caller is allowed
         replica: {type: boolean, description: "Whether the bucket follows another site, so that the actions that change it are left out"}
+        demoted: {type: boolean, description: "Whether the bucket is read-only because this site is demoted, with the same effect"}
         has_lifecycle_rules: {type: boolean, description: Whether its own or the global rules apply}
         public:
           type: object

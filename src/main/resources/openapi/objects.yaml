@@ -348,6 +348,7 @@ components:
         retains_versions: {type: boolean, description: "Whether deleted versions are retained, also without soft delete"}
         object_lock: {type: boolean}
         replica: {type: boolean, description: "Whether the bucket follows another site, so that the actions that change it are left out"}
+        demoted: {type: boolean, description: "Whether the bucket is read-only because this site is demoted, with the same effect"}
       required: [actions, prefixes, may_configure, versioning, object_lock]
       additionalProperties: false
 

@@ -61,8 +61,12 @@ export const Empty = ({ icon = 'inbox', title, children }) => html`
   <div class="empty"><${Icon} name=${icon} /><strong>${title}</strong><span>${children}</span></div>`;
 
 /** Says why a bucket offers no changes. */
-export const ReplicaNotice = () => html`
-  <div class="alert alert-secondary" id="replica-notice" role="note">This bucket is a read-only replica. Make changes on the primary site.</div>`;
+export const ReadOnlyNotice = ({ replica, demoted }) => (replica || demoted) && html`
+  <div class="alert alert-secondary full" id="read-only-notice" role="note">
+    ${replica
+      ? 'This bucket is a read-only replica. Make changes on the primary site.'
+      : 'This site is demoted for a switch, so its replicated buckets are read-only. Make changes on the site that is promoted.'}
+  </div>`;
 
 export const Tabs = ({ tabs, current }) => html`
   <nav class="nav nav-underline" aria-label="Sections">
@@ -236,21 +240,31 @@ export function useCloseGuard(mayClose) {
 
 /** A button that shows its `dialog` element. */
 export const DialogButton = ({ dialog: content, style = 'btn-sm btn-default', label, children }) =>
-  html`<${Button} style=${style} aria-label=${label} title=${label} onClick=${() => dialog.set(content)}>${children}<//>`;
+  html`<${Button} style=${style} aria-label=${label} title=${label} aria-haspopup="dialog" onClick=${() => dialog.set(content)}>${children}<//>`;
 
 export function showDialog(content) {
   dialog.set(content);
 }
 
-/** A modal. The native element traps the focus, restores it afterwards and closes on Escape. */
+/** What had the focus before the first of the dialogs that have led to the open one. */
+let dialogOpener;
+
+/** The dialog's action may have removed its opener, as with the row of a deleted key. */
+function returnFocus() {
+  if (dialog.get()) return;
+  (dialogOpener?.isConnected ? dialogOpener : document.querySelector('main'))?.focus();
+  dialogOpener = undefined;
+}
+
+/** A modal. The native element traps the focus and closes on Escape. */
 export function Dialog({ title, wide, children }) {
   const element = useRef();
   const titleId = useId();
   useEffect(() => {
-    const opener = document.activeElement;
+    dialogOpener ??= document.activeElement;
     element.current.showModal();
     element.current.querySelector('input, select, textarea')?.focus();
-    return () => setTimeout(() => opener?.focus());
+    return () => setTimeout(returnFocus);
   }, []);
   // Browsers do not always let a page prevent Escape, so a dialog that refuses to close opens again.
   function onClose() {

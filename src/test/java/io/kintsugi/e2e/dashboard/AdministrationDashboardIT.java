@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.e2e.support.CommandRunner;
+import io.kintsugi.e2e.support.NodeDatabase;
 import io.kintsugi.e2e.support.NodeS3Client;
 import io.kintsugi.e2e.support.RunningNode;
 import io.kintsugi.metadata.access.MinioIamFixture;
@@ -257,6 +258,30 @@ class AdministrationDashboardIT extends DashboardFixture {
 
     assertThat(admin("GET", "/api/v1/audit", null).encode())
         .contains("/invite replication_change={endpoint=" + node.s3Url() + ", identities=false}\"");
+  }
+
+  @Test
+  void demotedSiteOffersNoWrites() throws Exception {
+    admin("POST", "/api/v1/replication/invite", JsonObject.of("endpoint", node.s3Url()).encode());
+    var database = new NodeDatabase(node.data());
+    database.execute("UPDATE site SET role = 'demoted'");
+    try {
+      Map.of(
+              "buckets?bucket=photos", "Upload",
+              "buckets?bucket=photos&settings=general", "Delete bucket")
+          .forEach((route, control) -> {
+            open("users");
+            browser.awaitAbsent("#read-only-notice");
+            open(route);
+            browser.awaitText("#read-only-notice", "This site is demoted");
+            assertThat(browser.driver().findElements(By.cssSelector("main button")))
+                .noneMatch(button -> button.getText().contains(control));
+          });
+      assertThat(admin("GET", "/api/v1/session/buckets", null).getBoolean("may_create")).isFalse();
+    } finally {
+      database.execute("UPDATE site SET role = 'primary'");
+      admin("POST", "/api/v1/replication/stop", "{}");
+    }
   }
 
   @Test

@@ -280,10 +280,44 @@ class DashboardIT extends DashboardFixture {
     assertThat(browser.takeConsoleErrors()).isEmpty();
   }
 
-  /// Follows the navigation and the tabs, so that a new page is checked too.
   @Test
   @Tag("long")
   void everyPageWorksWithTheKeyboardAndInBothThemes() {
+    var checks = new SoftAssertions();
+    visitEveryPage(() -> {
+      checks.check(browser::assertAccessibleInBothThemes);
+      checks.check(browser::assertUsableByKeyboard);
+    });
+    checks.assertAll();
+  }
+
+  @Test
+  @Tag("long")
+  void everyDialogWorksWithTheKeyboard() {
+    admin("POST", "/api/v1/users", "{\"name\":\"tourist\"}");
+    admin("POST", "/api/v1/groups", "{\"name\":\"tourists\"}");
+    admin("POST", "/api/v1/keys", "{\"user\":\"tourist\"}");
+    var checks = new SoftAssertions();
+    var dialogs = new DialogKeyboardCheck(browser, checks);
+    visitEveryPage(dialogs::checkPage);
+    checks.assertAll();
+    assertThat(dialogs.count()).isGreaterThan(30);
+
+    // Enter submits, and the focus returns through the dialog that shows the result.
+    open("keys");
+    var opener = By.xpath("//main//button[normalize-space()='Create S3 key']");
+    await().ignoreExceptions().untilAsserted(() -> browser.driver().findElement(opener));
+    browser.driver().findElement(opener).sendKeys(Keys.ENTER);
+    browser.type(".grant input", "photos");
+    browser.type("dialog [name=description]", "tour", Keys.ENTER);
+    browser.awaitText("dialog", "cannot be shown again");
+    browser.driver().findElement(By.xpath("//dialog//button[.='Done']")).sendKeys(Keys.ENTER);
+    var button = browser.driver().findElement(opener);
+    await().until(() -> browser.driver().switchTo().activeElement().equals(button));
+  }
+
+  /// Follows the navigation and the tabs, so that a new page is checked too.
+  private void visitEveryPage(Runnable check) {
     admin("PUT", PHOTOS + "/content?key=tour.txt", "text");
     var bucket = "buckets?bucket=photos";
     var routes =
@@ -298,19 +332,16 @@ class DashboardIT extends DashboardFixture {
         """
         return [...document.querySelectorAll('.sidebar nav a[href^="#/"], main .nav a')].map((link) => link.hash.slice(2));
         """;
-    var checks = new SoftAssertions();
     for (int i = 0; i < routes.size(); i++) {
       open(routes.get(i));
       browser.driver().executeAsyncScript("requestAnimationFrame(() => setTimeout(arguments[0]))");
-      checks.check(browser::assertAccessibleInBothThemes);
-      checks.check(browser::assertUsableByKeyboard);
+      check.run();
       var links = (List<?>) requireNonNull(browser.driver().executeScript(findLinks));
       links.stream()
           .map(String::valueOf)
           .filter(link -> !routes.contains(link))
           .forEach(routes::add);
     }
-    checks.assertAll();
     assertThat(routes).contains("system?tab=backup", bucket + "&settings=access");
   }
 

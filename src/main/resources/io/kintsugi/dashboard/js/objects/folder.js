@@ -2,7 +2,7 @@
 import { html, useEffect, useRef, useState } from '../lib.js';
 import { can, request, url, useResource } from '../api.js';
 import { withLinkKey } from '../session-keys.js';
-import { ActionButton, Card, DialogButton, Empty, Icon, Loaded, PageHeader, ReplicaNotice, Status, Table, Time, toast } from '../components.js';
+import { ActionButton, Card, DialogButton, Empty, Icon, Loaded, PageHeader, ReadOnlyNotice, Status, Table, Time, toast } from '../components.js';
 import { UploadControls } from '../uploads.js';
 import * as format from '../format.js';
 import { DeleteSelectionDialog } from './deletion.js';
@@ -234,7 +234,7 @@ export function Folder({ bucket, query }) {
       ${rights.data?.may('PutObject') && html`
         <${UploadControls} bucket=${bucket} prefix=${view.prefix} mayListUploads=${rights.data.may('ListBucketMultipartUploads')} />`}
     <//>
-    ${rights.data?.replica && html`<${ReplicaNotice} />`}
+    <${ReadOnlyNotice} replica=${rights.data?.replica} demoted=${rights.data?.demoted} />
     <${Card} id="objects">
       <${Loaded} resource=${rights}>${(data) => html`<${Contents} bucket=${bucket} view=${view} rights=${data} />`}<//>
     <//>`;

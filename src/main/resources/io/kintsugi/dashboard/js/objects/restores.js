@@ -2,7 +2,8 @@
 import { html, useEffect, useRef, useState } from '../lib.js';
 import { fieldError, request, url, useResource } from '../api.js';
 import { notifyChange } from '../events.js';
-import { Card, ConfirmButton, Detail, DialogButton, Facts, Field, FormDialog, Loaded, Status, Table, Time } from '../components.js';
+import { Card, ConfirmButton, Detail, DialogButton, Facts, Field, FormDialog, Loaded, ReadOnlyNotice, Status, Table, Time } from '../components.js';
+import { useDemoted } from '../demotion.js';
 import { zonedTime } from '../time-zone.js';
 import * as format from '../format.js';
 import { visibleName } from './location.js';
@@ -87,13 +88,15 @@ function RestoreDialog({ bucket, scope, title = `Restore ${bucket.name}?` }) {
   const { data: run, error } = useDryRun(bucket, scope);
   const [removesNewer, setRemovesNewer] = useState(!!scope.remove_newer);
   const counted = run?.state === 'done';
+  const demoted = useDemoted(bucket.name);
   async function restore(values) {
     const started = await startRestore(bucket, { ...scope, remove_newer: !!values.remove_newer, as: values.as });
     if (deleted) location.hash = url`#/buckets?bucket=${started.bucket}&history=true`;
     scrollTo(0, 0);
   }
   return html`
-    <${FormDialog} title=${title} submitLabel="Restore" done="Restore started" readOnly=${!counted} onSubmit=${restore}>
+    <${FormDialog} title=${title} submitLabel="Restore" done="Restore started" readOnly=${!counted || demoted} onSubmit=${restore}>
+      <${ReadOnlyNotice} demoted=${demoted} />
       <div class="full">
         <strong>${describeSelection(scope)}</strong>
         <${Detail}>${deleted && !scope.to ? `As it was before it was emptied${run?.to ? `, at ${zonedTime(run.to)}` : ''}, with the objects created since` : describeSource(scope)}<//>

@@ -14,7 +14,7 @@ const DELETE_BATCH = 100;
 export const countedObjects = ({ usage, quota }) => (quota?.max_objects ? usage.counted_objects : usage.objects);
 
 /** Returns the size of a bucket, with the retained data if a quota counts that. */
-export const countedBytes = ({ usage, quota }) => usage.bytes + (quota?.max_bytes ? usage.retained_bytes : 0);
+export const countedBytes = ({ usage, quota }) => usage.bytes + (quota?.max_bytes ? usage.retained_bytes - usage.covered_bytes : 0);
 
 /** Returns the change for a limit that was shown in a field. Null keeps it. */
 export function toLimit(typed, shown, parse) {
@@ -43,11 +43,11 @@ function Usage({ label, show, used, limit }) {
   return html`${show(used)} of ${show(limit)}<${Progress} fraction=${used / limit} label=${label} tone=${used >= limit ? 'danger' : 'accent'} />`;
 }
 
-function UsageCard({ bucket, replica }) {
+function UsageCard({ bucket, readOnly }) {
   const { usage, quota } = bucket;
   const change = html`<${DialogButton} dialog=${html`<${QuotaDialog} bucket=${bucket} />`}>Set quota<//>`;
   return html`
-    <${Card} title="Usage" id="usage" actions=${can('admin') && !replica && change}>
+    <${Card} title="Usage" id="usage" actions=${can('admin') && !readOnly && change}>
       <${Facts} items=${[
         ['Size', html`<${Usage} label="Size" show=${format.bytes} used=${countedBytes(bucket)} limit=${quota?.max_bytes} />`],
         [bucket.versioning ? 'Objects and old versions' : 'Objects',
@@ -155,7 +155,7 @@ function DeleteCard({ settings }) {
 
 export const GeneralTab = ({ settings, allows }) => html`
   <div class="columns even">
-    <${UsageCard} bucket=${settings.bucket} replica=${settings.replica} />
+    <${UsageCard} bucket=${settings.bucket} readOnly=${settings.replica || settings.demoted} />
     ${!settings.name.startsWith('.') && html`
       <div>
         <${TagsCard} settings=${settings} allows=${allows} />

@@ -1,6 +1,6 @@
 import { html } from '../lib.js';
 import { can, url, useResource } from '../api.js';
-import { Card, Empty, Icon, Loaded, PageHeader, ReplicaNotice, Status, Tabs } from '../components.js';
+import { Card, Empty, Icon, Loaded, PageHeader, ReadOnlyNotice, Status, Tabs } from '../components.js';
 import { AccessTab } from './bucket-access.js';
 import { CorsTab } from './bucket-cors.js';
 import { GeneralTab } from './bucket-general.js';
@@ -34,7 +34,7 @@ function SettingsTabs({ settings, base, query }) {
   const [current, , component] = tabs.find(([id]) => id === query.get('settings')) ?? tabs[0];
   const link = (id) => `${base}&settings=${id}`;
   return html`
-    ${settings.replica && html`<${ReplicaNotice} />`}
+    <${ReadOnlyNotice} replica=${settings.replica} demoted=${settings.demoted} />
     <${Tabs} tabs=${tabs.map(([id, label]) => [link(id), label])} current=${link(current)} />
     <${component} key=${settings.name} settings=${settings} allows=${allows} query=${query} />`;
 }

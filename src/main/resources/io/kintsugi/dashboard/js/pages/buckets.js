@@ -1,7 +1,8 @@
 import { html, useEffect, useState } from '../lib.js';
 import { can, request, session, url, useResource } from '../api.js';
 import { Advice } from '../advice.js';
-import { Card, Detail, DialogButton, Empty, Field, FormDialog, Icon, Loaded, PageHeader, Table, Time, toast, useSorting } from '../components.js';
+import { Card, Detail, DialogButton, Empty, Field, FormDialog, Icon, Loaded, PageHeader, ReadOnlyNotice, Table, Time, toast, useSorting } from '../components.js';
+import { useDemoted } from '../demotion.js';
 import { LoadingRest, useLongList } from '../filtered-table.js';
 import * as format from '../format.js';
 import { countedBytes, countedObjects } from './bucket-general.js';
@@ -158,7 +159,8 @@ function OwnBuckets({ filter }) {
 
 function BucketList() {
   const [filter, setFilter] = useState('');
-  const mayCreate = useMayCreateBuckets();
+  const demoted = useDemoted();
+  const mayCreate = useMayCreateBuckets() && !demoted;
   return html`
     <${PageHeader} title="Buckets" subtitle="Browse objects, and set how they are protected and shared">
       <input class="form-control w-auto" type="search" name="filter" aria-label="Filter by name" placeholder="Filter by name" autocomplete="off"
@@ -167,6 +169,7 @@ function BucketList() {
       ${mayCreate && html`
         <${DialogButton} style="btn-primary" dialog=${html`<${CreateBucketDialog} />`}><${Icon} name="plus-lg" /> Create bucket<//>`}
     <//>
+    <${ReadOnlyNotice} demoted=${demoted} />
     <${can('monitoring:read') ? AllBuckets : OwnBuckets} filter=${filter} />
     ${can('admin') && html`<${DeletedBuckets} />`}`;
 }

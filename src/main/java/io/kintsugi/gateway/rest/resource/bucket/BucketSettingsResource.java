@@ -37,6 +37,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
 import io.kintsugi.gateway.rest.support.BucketSettingAccess;
+import io.kintsugi.gateway.rest.support.DemotedBuckets;
 import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
 import io.kintsugi.gateway.rest.support.RestRoute;
@@ -194,10 +195,17 @@ public final class BucketSettingsResource {
                     found.isEmpty()
                         ? Future.<JsonObject>succeededFuture()
                         : buckets.describe(found.get()))
-                .compose(bucket ->
-                    describeExposure(access)
-                        .map(exposure -> toJson(access, exposure).put("bucket", bucket))))
+                .compose(bucket -> describeSettings(access, bucket)))
         .map(RestResponse::data);
+  }
+
+  private Future<JsonObject> describeSettings(
+      BucketSettingAccess access, @Nullable JsonObject bucket) {
+    var exposure = describeExposure(access);
+    var demoted =
+        DemotedBuckets.load(env.bus()).map(all -> bucket != null && all.contains(access.bucket()));
+    return Future.all(exposure, demoted)
+        .map(_ -> toJson(access, exposure.result(), demoted.result()).put("bucket", bucket));
   }
 
   /// Returns empty for a tree.
@@ -211,14 +219,17 @@ public final class BucketSettingsResource {
                 : Future.failedFuture(cause));
   }
 
-  private static JsonObject toJson(BucketSettingAccess access, JsonObject exposure) {
+  private static JsonObject toJson(
+      BucketSettingAccess access, JsonObject exposure, boolean demoted) {
     boolean replica = access.rules().isReplica();
+    boolean writable = !replica && !demoted;
     var allowed =
         REPORTED_ACTIONS.stream()
-            .filter(action -> access.allows(action) && (!replica || action.worksOnReplica()))
+            .filter(action -> access.allows(action) && (writable || action.worksOnReplica()))
             .map(S3Action::policyName);
     var json =
-        JsonObject.of("name", access.bucket(), "allowed", allowed.toList(), "replica", replica);
+        JsonObject.of("name", access.bucket(), "allowed", allowed.toList(), "replica", replica)
+            .put("demoted", demoted);
     if (access.allows(S3Action.GET_LIFECYCLE)) {
       json.put("has_lifecycle_rules", access.has(BucketDocumentKind.LIFECYCLE));
     }

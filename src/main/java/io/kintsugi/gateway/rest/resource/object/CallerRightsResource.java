@@ -24,6 +24,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.gateway.rest.json.ResponseEnvelope;
 import io.kintsugi.gateway.rest.support.BucketAccessLoader;
+import io.kintsugi.gateway.rest.support.DemotedBuckets;
 import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
 import io.kintsugi.gateway.rest.support.RestRoute;
@@ -110,7 +111,8 @@ public final class CallerRightsResource {
     var own = listCandidates(AccessPolicy.candidateBuckets(caller));
     var shared = listCandidates(ListBuckets.of(ListBuckets.Selection.SHARED));
     var trees = env.bus().request(TreeContract.LIST_TREES, new TreeContract.ListTrees());
-    return Future.all(own, shared, trees)
+    var demoted = DemotedBuckets.load(env.bus());
+    return Future.all(own, shared, trees, demoted)
         .compose(_ -> {
           var others = new HashSet<>(shared.result());
           for (var tree : trees.result().trees()) {
@@ -134,6 +136,7 @@ public final class CallerRightsResource {
         .compose(usable ->
             evaluations
                 .run(caller.user(), () -> env.compute(() -> mayCreateBuckets(caller)))
+                .map(creates -> creates && !demoted.result().containsEveryNewName())
                 .map(creates -> JsonObject.of("buckets", usable, "may_create", creates)))
         .map(RestResponse::data);
   }
@@ -204,13 +207,17 @@ public final class CallerRightsResource {
     var stored =
         env.bus()
             .request(CatalogAttributeContract.GET_BUCKET_DOCUMENTS, new GetBucketDocuments(name));
-    return Future.all(bucket, stored)
+    var demotedBuckets = DemotedBuckets.load(env.bus());
+    return Future.all(bucket, stored, demotedBuckets)
         .map(_ -> {
+          boolean demoted = demotedBuckets.result().contains(name);
           boolean replica = Boolean.TRUE.equals(stored.result().replica());
           boolean locks = stored.result().documents().containsKey(BucketDocumentKind.OBJECT_LOCK);
-          return describe(rights, action -> !replica || action.worksOnReplica(), bucket.result())
+          boolean writable = !replica && !demoted;
+          return describe(rights, action -> writable || action.worksOnReplica(), bucket.result())
               .put("object_lock", locks)
-              .put("replica", replica);
+              .put("replica", replica)
+              .put("demoted", demoted);
         })
         .map(RestResponse::data);
   }
