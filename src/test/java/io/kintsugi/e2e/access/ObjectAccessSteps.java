@@ -37,18 +37,20 @@ final class ObjectAccessSteps {
               .isEqualTo(403);
         }
       }
-      assertThat(copyAsPart(server, server.admin(), source.path(), target)).isEqualTo(200);
-      // An upload takes no tags from its source, and rules may depend on them.
+      // An upload takes no tags from its source, and is refused without those that restrict it.
       var tags = server.s3(server.admin(), "GET", source.target("tagging"), "").body();
-      server.s3AsAdmin("PUT", target + "?tagging", tags);
+      var state = AccessServer.element(tags, "Value");
+      var headers = state.isEmpty() ? new String[0] : new String[] {"x-amz-tagging", "state=" + state};
+      assertThat(copyAsPart(server, server.admin(), source.path(), target, headers)).isEqualTo(200);
     }
     trial.checkAccessToSameData(server);
   }
 
   /// Returns the status of the first request that fails, or else of the completion.
   private static int copyAsPart(
-      AccessServer server, AccessCredential caller, String source, String target) throws Exception {
-    var created = server.s3(caller, "POST", target + "?uploads", "");
+      AccessServer server, AccessCredential caller, String source, String target, String... headers)
+      throws Exception {
+    var created = server.s3(caller, "POST", target + "?uploads", "", headers);
     if (!created.succeeded()) {
       return created.status();
     }
