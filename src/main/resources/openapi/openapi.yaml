@@ -47,6 +47,7 @@ x-includes:
   - bucket-settings.yaml
   - notifications.yaml
   - objects.yaml
+  - moves.yaml
   - versions.yaml
   - sharing.yaml
   - origins.yaml

@@ -146,6 +146,11 @@ public final class BucketAccess {
     require(action, authorizedAttributes(), decide(action, authorizedAttributes()));
   }
 
+  /// Throws unless an action is allowed on an object that has these attributes.
+  public void requireOn(RequestedAction action, Map<String, String> attributes) {
+    require(action, attributes, decide(action, attributes));
+  }
+
   private Map<String, String> authorizedAttributes() {
     return authorized == null ? Map.of() : authorized.info().attributes();
   }

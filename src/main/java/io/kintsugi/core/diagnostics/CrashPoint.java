@@ -78,6 +78,10 @@ public enum CrashPoint {
   RESTORE_PAGE_COMMITTING,
   /// After a page of a restore commits, before journaling.
   RESTORE_PAGE_COMMITTED,
+  /// Before a page of a move commits.
+  MOVE_PAGE_COMMITTING,
+  /// After a page of a move commits, before journaling.
+  MOVE_PAGE_COMMITTED,
   /// A write to a journaled table is committed but not in the change log.
   ROWS_QUEUED,
   /// The journal has read new changes but not written them.

@@ -46,6 +46,7 @@ import io.kintsugi.gateway.rest.resource.object.BlockResource;
 import io.kintsugi.gateway.rest.resource.object.BucketRestoreResource;
 import io.kintsugi.gateway.rest.resource.object.CallerRightsResource;
 import io.kintsugi.gateway.rest.resource.object.ObjectDeletionResource;
+import io.kintsugi.gateway.rest.resource.object.ObjectMoveResource;
 import io.kintsugi.gateway.rest.resource.object.ObjectResource;
 import io.kintsugi.gateway.rest.resource.object.ObjectVersionResource;
 import io.kintsugi.gateway.rest.resource.object.ShareLinkResource;
@@ -244,6 +245,11 @@ public final class RestVerticle extends FeatureVerticle<RestVerticle.Settings> {
     routes.addAll(new LoginResource(env, authenticator.proxies(), sessions).routes());
     routes.addAll(new CallerRightsResource(env, authenticator.proxies()).routes());
     routes.addAll(new ShareLinkResource(env, authenticator).routes());
+    var moves = new ObjectMoveResource(env, authenticator);
+    if (!settings().analyticsOnly()) {
+      moves.serveRunningMoves();
+    }
+    routes.addAll(moves.routes());
     routes.addAll(events.routes());
     var router = router(env, pipeline, contract, routes);
     events.start(router);

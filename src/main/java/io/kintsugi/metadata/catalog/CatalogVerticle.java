@@ -41,6 +41,7 @@ import io.kintsugi.metadata.catalog.digest.DigestUpgrade;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.metadata.catalog.gc.CatalogGcHandlers;
 import io.kintsugi.metadata.catalog.heal.CatalogHealHandlers;
+import io.kintsugi.metadata.catalog.move.ObjectMoveRepository;
 import io.kintsugi.metadata.catalog.notification.CatalogNotificationHandlers;
 import io.kintsugi.metadata.catalog.notification.EventCollector;
 import io.kintsugi.metadata.catalog.object.CatalogObjectHandlers;
@@ -295,6 +296,7 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
     CatalogTreeHandlers.register(dispatcher, databases);
     CatalogRetentionHandlers.register(dispatcher, databases);
     new BucketRestoreRepository(databases.general(), env, cap).register(dispatcher);
+    new ObjectMoveRepository(databases.general(), env, cap).register(dispatcher);
     ImportTaskRepository.register(dispatcher, db);
     SiteBacklogRepository.register(dispatcher, db);
     SiteRepository.register(dispatcher, db);

@@ -627,6 +627,154 @@ class BucketAuthorizationIT {
     }
   }
 
+  private CliResult move(String source, String target) {
+    return cli("buckets move %s/%s %s/%s".formatted(bucket, source, bucket, target));
+  }
+
+  private List<String> keys() {
+    return ann.listObjectsV2(r -> r.bucket(bucket)).contents().stream().map(o -> o.key()).toList();
+  }
+
+  private String startMove(String[] token, String source, String target) {
+    var path = "/api/v1/buckets/" + bucket + "/moves";
+    var body = JsonObject.of("source", source, "target", target).encode();
+    var started = rest.call("POST", path, body, token);
+    assertThat(started.status()).as(started.response().body()).isEqualTo(202);
+    return path + "/" + started.data().getString("id");
+  }
+
+  private JsonObject awaitMove(String path) {
+    return await()
+        .atMost(Duration.ofSeconds(30))
+        .until(() -> rest.get(path).data(), move -> !move.getString("state").equals("running"));
+  }
+
+  @Test
+  void movedObjectKeepsItsMetadataAndAccessEvenAtTheQuota() {
+    var key = "secret/ü+%\"\\";
+    put(
+        ann,
+        key,
+        r ->
+            r.contentType("text/x-odd")
+                .metadata(Map.of("m", "1"))
+                .tagging("t=1")
+                .grantRead("id=bob")
+                .checksumAlgorithm("SHA256")
+                .serverSideEncryption("AES256"));
+    var before = ann.headObject(r -> r.bucket(bucket).key(key).checksumMode("ENABLED"));
+    var acl = ann.getObjectAcl(r -> r.bucket(bucket).key(key));
+    assertThat(cli("buckets set " + bucket + " --quota 21B").code()).isZero();
+    assertThat(put(ann, "more", _ -> {})).isNotEqualTo(OK);
+
+    var result = move("secret/", "new");
+
+    assertThat(result.code()).as(result.toString()).isZero();
+    var moved = key.replace("secret", "new");
+    assertThat(keys()).containsExactly("new/a", moved, "public/a");
+    assertThat(ann.headObject(r -> r.bucket(bucket).key(moved).checksumMode("ENABLED")))
+        .returns(before.eTag(), after -> after.eTag())
+        .returns(before.checksumSHA256(), after -> after.checksumSHA256())
+        .returns("text/x-odd", after -> after.contentType())
+        .returns(Map.of("m", "1"), after -> after.metadata())
+        .returns("AES256", after -> after.serverSideEncryptionAsString());
+    assertThat(ann.getObjectTagging(r -> r.bucket(bucket).key(moved)).tagSet()).hasSize(1);
+    assertThat(ann.getObjectAcl(r -> r.bucket(bucket).key(moved)).equalsBySdkFields(acl)).isTrue();
+    assertThat(List.of(read(bob, moved), read(bob, "new/a"))).containsExactly(OK, DENIED);
+  }
+
+  @Test
+  void moveLeavesWhatItCannotRenameAndRefusesBadInput() {
+    ann.putBucketVersioning(
+        r -> r.bucket(bucket).versioningConfiguration(v -> v.status("Enabled")));
+    ann.putObjectLockConfiguration(
+        r -> r.bucket(bucket).objectLockConfiguration(c -> c.objectLockEnabled("Enabled")));
+    var longKey = "f/" + "x".repeat(1_022);
+    Stream.of("f/", "folder/").forEach(key -> ann.putObject(r -> r.bucket(bucket).key(key), RequestBody.empty()));
+    Stream.of("f/ok", "f/taken", "folder/taken", longKey).forEach(key -> put(ann, key, _ -> {}));
+    put(ann, "f/held", r -> r.objectLockLegalHoldStatus("ON"));
+
+    var result = move("f/", "folder");
+
+    assertThat(result.code()).isEqualTo(1);
+    assertThat(result.out())
+        .contains("2 objects moved, 3 left", "delete markers", "legal hold", "1,024", "--overwrite");
+    assertThat(keys())
+        .containsExactly(
+            "f/held", "f/taken", longKey, "folder/", "folder/ok", "folder/taken", "public/a", "secret/a");
+    put(ann, "public/public/a", _ -> {});
+    assertThat(move("public/", "").out()).contains("1 object moved", "Move it again");
+    assertThat(keys()).contains("a", "public/public/a").doesNotContain("public/a");
+    assertThat(List.of(move("no/", "b"), move("secret", "b"), move("f/ok", "b")))
+        .allMatch(refused -> refused.code() != 0 && refused.err().contains("does not exist"));
+    assertThat(cli("buckets move %s/a other/a".formatted(bucket)).err()).contains("stays in its bucket");
+    assertThat(cli("buckets move photos/a photos/b").err()).contains("trees");
+  }
+
+  @Test
+  void moveDoesNoMoreThanACopyAndADeleteOfItsCaller() {
+    Stream.of("in/ok", "in/kept", "in/barred").forEach(key -> put(ann, key, _ -> {}));
+    put(ann, "in/hidden", r -> r.tagging("class=secret"));
+    put(ann, "in/open", r -> r.acl("public-read"));
+    var secret = "{'StringEquals':{'s3:ExistingObjectTag/class':'secret'}}";
+    setPolicy(
+        statement("Deny", BOB, "GetObject", "/*", secret),
+        statement("Deny", BOB, "DeleteObject", "/in/kept", "{}"),
+        statement("Deny", BOB, "PutObject", "/out/barred", "{}"),
+        statement("Deny", BOB, "PutObject", "/*", "{'StringEquals':{'s3:x-amz-acl':'public-read'}}"),
+        statement("Deny", BOB, "PutObject", "/*", "{'NotIpAddress':{'aws:SourceIp':'127.0.0.0/8'}}"),
+        statement("Deny", BOB, "ListBucket", "", "{'StringLike':{'s3:prefix':'secret/*'}}"));
+    var token = createToken(bucket);
+
+    var path = startMove(token, "in/", "out/");
+
+    assertThat(awaitMove(path).getJsonObject("left_by_reason")).isEqualTo(JsonObject.of("denied", 4));
+    assertThat(keys()).filteredOn(key -> key.startsWith("out/")).containsExactly("out/ok");
+    assertThat(rest.call("GET", path, null, token).status()).isEqualTo(200);
+    assertThat(rest.call("DELETE", path, null, createToken(bucket)).status()).isEqualTo(404);
+    for (var source : List.of("secret/", "secret/missing")) {
+      var body = JsonObject.of("source", source, "target", "out/").encode();
+      assertThat(rest.call("POST", "/api/v1/buckets/" + bucket + "/moves", body, token).status())
+          .isEqualTo(403);
+    }
+  }
+
+  @Test
+  void resumedMoveSparesNewWritesAndEndsWithItsTokenOrItsBucket() throws Exception {
+    var grants = JsonObject.of(bucket, "write");
+    var issued = admin("POST", "/api/v1/tokens", JsonObject.of("user", "bob", "grants", grants));
+    String[] token = {"Authorization", "Bearer " + issued.getString("token")};
+    var path = startMove(token, "secret/", "new/");
+    awaitMove(path);
+
+    put(ann, "secret/a", _ -> {});
+    assertThat(runAgain(path).getJsonObject("left_by_reason")).isEqualTo(JsonObject.of("changed", 1));
+
+    assertThat(rest.call("DELETE", "/api/v1/tokens/" + issued.getString("id"), null).status())
+        .isEqualTo(200);
+    assertThat(runAgain(path).getString("error")).contains("no longer valid");
+
+    path = startMove(new String[0], "secret/", "other/");
+    awaitMove(path);
+    keys().forEach(key -> ann.deleteObject(r -> r.bucket(bucket).key(key)));
+    ann.deleteBucket(r -> r.bucket(bucket));
+    ann.createBucket(r -> r.bucket(bucket));
+    put(ann, "secret/a", _ -> {});
+    assertThat(runAgain(path).getString("error")).contains("bucket was deleted");
+    assertThat(keys()).containsExactly("secret/a");
+  }
+
+  /// Puts a move back to its start, as if it had been held up until now.
+  private JsonObject runAgain(String path) throws Exception {
+    new NodeDatabase(node.data())
+        .execute(
+            "UPDATE object_move SET state = 'running', next_entry = 0 WHERE id = '%s'"
+                .formatted(path.substring(path.lastIndexOf('/') + 1)));
+    // Even a refused request wakes the runner.
+    move("missing", "b");
+    return awaitMove(path);
+  }
+
   private CliResult cli(String command) {
     return CliResult.run(Map.of("KINTSUGI_URL", node.httpUrl()), command.split(" ", -1));
   }

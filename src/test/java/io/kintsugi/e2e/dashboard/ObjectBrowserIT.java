@@ -153,6 +153,48 @@ class ObjectBrowserIT extends DashboardFixture {
   }
 
   @Test
+  void folderAndSelectionMoveWithoutOverwritingUnasked() {
+    Stream.of("mv/a/1", "mv/a/2", "mv/b/2", "mv/note").forEach(key -> put(PLAIN, key, key));
+    open("buckets?bucket=plain&prefix=mv/");
+    browser.awaitText("#objects", "note");
+
+    browser.click("Rename");
+    browser.type("dialog [name=target]", "mv/a/in");
+    browser.click("Move");
+    browser.awaitText("dialog", "inside a folder that is moved");
+    browser.type("dialog [name=target]", "mv/b");
+    browser.assertAccessible();
+    browser.click("Move");
+    browser.awaitText("dialog", "1 left in place");
+    assertThat(textOf("dialog")).contains("Moved 1 object", "mv/a/2", "exists");
+    assertThat(List.of("mv/b/1", "mv/a/2", "mv/b/2"))
+        .map(key -> read(PLAIN, key))
+        .containsExactly("mv/a/1", "mv/a/2", "mv/b/2");
+    browser.click("Close");
+
+    put(PLAIN, "mv/b/note", "old");
+    select("note");
+    browser.click("Move selected");
+    browser.type("dialog [name=target]", "mv/b/");
+    browser.click(By.cssSelector("dialog [name=overwrite]"));
+    browser.click("Move");
+    browser.awaitAbsent("dialog");
+    browser.awaitAbsent("[aria-label='Select note']");
+    assertThat(read(PLAIN, "mv/b/note")).isEqualTo("mv/note");
+    browser.takeConsoleErrors();
+
+    var started = call(adminToken, "POST", PLAIN + "/moves", json("{'source':'mv/a/','target':'mv/b'}"));
+    var moves = "/api/v1/buckets/{name}/moves";
+    openApi.assertConforms("POST", moves, 202, started.json());
+    var path = PLAIN + "/moves/" + started.data().getString("id");
+    await().until(() -> admin("GET", path, null).getInteger("left") == 1);
+    for (var method : List.of("GET", "DELETE")) {
+      openApi.assertConforms(method, moves + "/{id}", 200, call(adminToken, method, path, null).json());
+    }
+    assertThat(admin("GET", "/api/v1/audit", null).encode()).contains("/plain/mv/a/ to=mv/b/");
+  }
+
+  @Test
   void shareLinkGivesOneObjectUntilItIsReplacedOrExpires() {
     put(PLAIN, "shared.html", "<script>0123456789</script>");
     var share = PLAIN + "/share?key=shared.html";

@@ -31,6 +31,8 @@ import static io.kintsugi.core.diagnostics.CrashPoint.JOURNAL_FLUSHED;
 import static io.kintsugi.core.diagnostics.CrashPoint.JOURNAL_PENDING;
 import static io.kintsugi.core.diagnostics.CrashPoint.JOURNAL_SYNCED;
 import static io.kintsugi.core.diagnostics.CrashPoint.JOURNAL_WRITTEN;
+import static io.kintsugi.core.diagnostics.CrashPoint.MOVE_PAGE_COMMITTED;
+import static io.kintsugi.core.diagnostics.CrashPoint.MOVE_PAGE_COMMITTING;
 import static io.kintsugi.core.diagnostics.CrashPoint.MOVE_COMMITTED;
 import static io.kintsugi.core.diagnostics.CrashPoint.MOVE_COMMITTING;
 import static io.kintsugi.core.diagnostics.CrashPoint.OBJECT_COMMITTED;
@@ -98,6 +100,7 @@ record CrashCase(Workload workload, CrashPoint point, int hit, boolean losesCata
     /// Renames by uploads whose parts refer to their sources.
     PART_COPY,
     DELETE,
+    MOVE,
     HEAL_FILE,
     HEAL_SMALL,
     COLLECT,
@@ -211,6 +214,8 @@ record CrashCase(Workload workload, CrashPoint point, int hit, boolean losesCata
     addCatalogLossCases(cases, Workload.DELETE, DELETE_COMMITTED, JOURNAL_SYNCED);
     addCatalogLossCases(cases, Workload.COLLECT, CLEANUP_DELETED, CLEANUP_QUARANTINED);
     addCatalogLossCases(cases, Workload.COMPACT, RECORDS_COMMITTED, PACK_QUARANTINED, PACK_REMOVED);
+    add(cases, Workload.MOVE, 1, MOVE_PAGE_COMMITTING, MOVE_PAGE_COMMITTED);
+    addCatalogLossCases(cases, Workload.MOVE, MOVE_PAGE_COMMITTED);
     addSoftDeleteCases(cases);
     return List.copyOf(cases);
   }

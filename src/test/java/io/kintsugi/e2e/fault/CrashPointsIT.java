@@ -119,9 +119,12 @@ class CrashPointsIT {
       throws Exception {
     long startNanos = System.nanoTime();
     CrashRound load =
-        crashCase.workload().usesSoftDelete()
-            ? new SoftDeleteCrashWorkload(crashCase, round, node, () -> awaitGcComplete(node))
-            : new CrashWorkload(crashCase.workload(), round, expected);
+        switch (crashCase.workload()) {
+          case MOVE -> new MoveCrashWorkload(round, node);
+          case Workload workload when workload.usesSoftDelete() ->
+              new SoftDeleteCrashWorkload(crashCase, round, node, () -> awaitGcComplete(node));
+          default -> new CrashWorkload(crashCase.workload(), round, expected);
+        };
     try (var store = new NodeS3Client(node.s3Url())) {
       load.prepare(store);
     }

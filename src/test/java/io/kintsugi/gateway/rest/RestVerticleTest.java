@@ -260,6 +260,10 @@ class RestVerticleTest extends RestFixture {
         // See BucketRestoreResourceTest.
         continue;
       }
+      if (template.contains("/moves")) {
+        // See ObjectBrowserIT.
+        continue;
+      }
       if (template.startsWith("/api/v1/replication")) {
         // See ReplicationResourceTest.
         continue;

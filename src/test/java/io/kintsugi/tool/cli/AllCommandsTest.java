@@ -55,13 +55,13 @@ class AllCommandsTest {
 
   /// Operations that serve data, probes, browsers or scrapers instead of administrators, the bucket
   /// settings that any S3 client can change, and the heal backlog, which `tasks` obtains as part of
-  /// the task list. The stub has no running restore, which the commands would poll or cancel.
+  /// the task list. The stub has no running restore or move, which the commands would poll or cancel.
   private static final Pattern NOT_ADMINISTRATION =
       Pattern.compile(
           "/docs.*|/openapi.json|/livez|/readyz|/metrics|/api/v1/blocks.*|.*/content"
               + "|/metrics/batch|/insert|/analytics|/compute|/health|/api/v1/write"
               + "|/api/v1/buckets/[^/]+/(objects|shards)|/api/v1/session|.*/events"
-              + "|/api/v1/buckets/[^/]+/(history|activity|restores/.*)"
+              + "|/api/v1/buckets/[^/]+/(history|activity|(restores|moves)/.*)"
               + "|/api/v1/s3-endpoint|/api/v1/import-sources/buckets"
               + "|/api/v1/login.*"
               + "|/api/v1/(buckets|trees)/[^/]+/(versions|object(/.*)?|delete|rights|share|archive)"

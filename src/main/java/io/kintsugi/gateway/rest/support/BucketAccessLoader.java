@@ -3,6 +3,7 @@ package io.kintsugi.gateway.rest.support;
 import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.common.authorization.BucketAccess;
 import io.kintsugi.common.authorization.BucketAccessRules;
+import io.kintsugi.common.authorization.ConditionValues;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
@@ -50,6 +51,13 @@ public final class BucketAccessLoader {
       String bucket,
       boolean isTree,
       boolean creates) {
+    var http = new HttpConditionValues(request, proxies.clientOf(request), env.clock().instant());
+    return load(http, principal, bucket, isTree, creates);
+  }
+
+  /// Like the other methods, for work that outlasts the request that has started it.
+  public Future<LoadedBucket> load(
+      ConditionValues http, Principal principal, String bucket, boolean isTree, boolean creates) {
     boolean exempt = AccessPolicy.allows(principal, Permission.ADMIN);
     boolean internal = bucket.startsWith(".");
     var lookup =
@@ -59,7 +67,6 @@ public final class BucketAccessLoader {
     return lookup.map(stored -> {
       var rules = stored.accessRules();
       var binding = exempt ? rules.withoutPolicy() : rules;
-      var http = new HttpConditionValues(request, proxies.clientOf(request), env.clock().instant());
       boolean hasAttributes = !isTree && !internal && (exempt || stored.exists());
       var access =
           new BucketAccess(

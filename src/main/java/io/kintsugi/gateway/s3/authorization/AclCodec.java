@@ -1,8 +1,13 @@
 package io.kintsugi.gateway.s3.authorization;
 
+import static io.kintsugi.common.authorization.AclHeaders.CANNED_HEADER;
+import static io.kintsugi.common.authorization.AclHeaders.GRANT_HEADER_PREFIX;
+import static io.kintsugi.common.authorization.AclHeaders.GROUP_URIS;
+
 import io.kintsugi.common.authorization.AccessControlList;
 import io.kintsugi.common.authorization.AccessControlList.AclPermission;
 import io.kintsugi.common.authorization.AccessControlList.Entry;
+import io.kintsugi.common.authorization.AclHeaders;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.Pure;
 import io.kintsugi.gateway.s3.protocol.ListResponseWriter;
@@ -12,35 +17,21 @@ import io.kintsugi.gateway.s3.protocol.S3RequestHead;
 import io.kintsugi.gateway.s3.protocol.XmlElement;
 import io.kintsugi.gateway.s3.protocol.XmlWriter;
 import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Converts ACLs from request headers and XML, and to XML. The canonical id of a user is the user's
 /// name, and an email address refers to the user of that name.
 @Pure
 public final class AclCodec {
-  static final String CANNED_HEADER = "x-amz-acl";
-  static final String BUCKET_OWNER_FULL_CONTROL = "bucket-owner-full-control";
-
   private static final String ROOT = "AccessControlPolicy";
-  private static final String GRANT_HEADER_PREFIX = "x-amz-grant-";
   private static final int MAX_ENTRIES = 100;
   private static final Pattern HEADER_GRANTEE =
       Pattern.compile("(id|uri|emailAddress) ?= ?\"?([^\"]+)\"?", Pattern.CASE_INSENSITIVE);
   private static final Pattern USER_NAME =
       Pattern.compile(Principal.USER_NAME_SYNTAX + "|" + Principal.EXTERNAL_NAME_SYNTAX);
-  private static final Map<String, String> GROUP_URIS =
-      Map.of(
-          AccessControlList.ALL_USERS, "http://acs.amazonaws.com/groups/global/AllUsers",
-          AccessControlList.AUTHENTICATED_USERS,
-              "http://acs.amazonaws.com/groups/global/AuthenticatedUsers",
-          AccessControlList.LOG_DELIVERY, "http://acs.amazonaws.com/groups/s3/LogDelivery");
 
   private AclCodec() {}
 
@@ -63,29 +54,14 @@ public final class AclCodec {
       throw S3GatewayException.invalidRequest(
           "Specifying both Canned ACLs and Header Grants is not allowed.");
     }
-    entries.addAll(cannedEntries(canned, bucketOwner));
+    var cannedEntries = AclHeaders.cannedEntries(canned, bucketOwner);
+    if (cannedEntries == null) {
+      throw invalidHeader(CANNED_HEADER);
+    }
+    entries.addAll(cannedEntries);
     entries.removeIf(entry -> entry.grantee().equals(owner));
     entries.add(new Entry(owner, AclPermission.FULL_CONTROL));
     return toAcl(entries);
-  }
-
-  private static List<Entry> cannedEntries(String name, String bucketOwner) {
-    var publicRead = new Entry(AccessControlList.ALL_USERS, AclPermission.READ);
-    return switch (name) {
-      case "private" -> List.of();
-      case "public-read" -> List.of(publicRead);
-      case "public-read-write" ->
-          List.of(publicRead, new Entry(AccessControlList.ALL_USERS, AclPermission.WRITE));
-      case "authenticated-read" ->
-          List.of(new Entry(AccessControlList.AUTHENTICATED_USERS, AclPermission.READ));
-      case "bucket-owner-read" -> List.of(new Entry(bucketOwner, AclPermission.READ));
-      case BUCKET_OWNER_FULL_CONTROL -> List.of(new Entry(bucketOwner, AclPermission.FULL_CONTROL));
-      case "log-delivery-write" ->
-          List.of(
-              new Entry(AccessControlList.LOG_DELIVERY, AclPermission.WRITE),
-              new Entry(AccessControlList.LOG_DELIVERY, AclPermission.READ_ACP));
-      default -> throw invalidHeader(CANNED_HEADER);
-    };
   }
 
   private static List<Entry> parseGrantHeader(String name, String value) {
@@ -107,38 +83,6 @@ public final class AclCodec {
       entries.add(new Entry(grantee, permission));
     }
     return entries;
-  }
-
-  /// Returns, by header name, the values that grant what the ACL shares with others, or a part of
-  /// it.
-  static Map<String, List<String>> equivalentHeaders(
-      AccessControlList acl, String owner, String bucketOwner) {
-    var granted = new LinkedHashSet<Entry>();
-    for (var entry : acl.entries()) {
-      for (var permission : AclPermission.values()) {
-        if (entry.includes(permission)
-            && !entry.grantee().equals(owner)
-            && !entry.grantee().equals(bucketOwner)) {
-          granted.add(new Entry(entry.grantee(), permission));
-        }
-      }
-    }
-    var headers = new HashMap<String, List<String>>();
-    for (var entry : granted) {
-      var name = entry.permission().name().toLowerCase(Locale.ROOT).replace('_', '-');
-      var type = isGroup(entry.grantee()) ? "uri=" : "id=";
-      var grantee = GROUP_URIS.getOrDefault(entry.grantee(), entry.grantee());
-      headers
-          .computeIfAbsent(GRANT_HEADER_PREFIX + name, _ -> new ArrayList<>())
-          .addAll(List.of(type + grantee, type + '"' + grantee + '"'));
-    }
-    // The last entry of a canned ACL is the one that sets it apart.
-    headers.put(
-        CANNED_HEADER,
-        Stream.of("public-read", "public-read-write", "authenticated-read", "log-delivery-write")
-            .filter(name -> granted.contains(cannedEntries(name, bucketOwner).getLast()))
-            .toList());
-    return headers;
   }
 
   /// Parses the body of PutBucketAcl or PutObjectAcl, which cannot change the owner.

@@ -7,6 +7,7 @@ import io.kintsugi.common.authorization.AccessControlList;
 import io.kintsugi.common.authorization.AccessDecision;
 import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.common.authorization.AccessRequest;
+import io.kintsugi.common.authorization.AclHeaders;
 import io.kintsugi.common.authorization.BucketAccess;
 import io.kintsugi.common.authorization.BucketAccessRules;
 import io.kintsugi.common.authorization.BucketAcl;
@@ -78,7 +79,7 @@ public final class RequestAccess {
   /// Requires the actions for the settings with which a bucket is created. Throws AccessDenied.
   public void requireInitialDocuments(Map<BucketDocumentKind, String> documents) {
     var acl = BucketAcl.decode(requireNonNull(documents.get(BucketDocumentKind.ACL)));
-    var create = withAcl(requireNonNull(creation), acl.acl(), acl.owner(), acl.owner());
+    var create = AclHeaders.withAcl(requireNonNull(creation), acl.acl(), acl.owner(), acl.owner());
     requireWithoutBucket(create);
     for (var kind : documents.keySet()) {
       var action =
@@ -134,15 +135,8 @@ public final class RequestAccess {
   /// @param owner the owner of the bucket or object that the ACL is for
   public void requireWithAcl(AccessControlList acl, String owner) {
     if (acl.sharesBeyond(owner, rules().owner())) {
-      bucket.requireAmended(action -> withAcl(action, acl, owner, rules().owner()));
+      bucket.requireAmended(action -> AclHeaders.withAcl(action, acl, owner, rules().owner()));
     }
-  }
-
-  private static RequestedAction withAcl(
-      RequestedAction action, AccessControlList acl, String owner, String bucketOwner) {
-    AclCodec.equivalentHeaders(acl, owner, bucketOwner)
-        .forEach((header, values) -> action.withEquivalents("s3:" + header, values));
-    return action.withSharing();
   }
 
   /// Repeats the decision with the tags or the lock in the request body. Throws AccessDenied.

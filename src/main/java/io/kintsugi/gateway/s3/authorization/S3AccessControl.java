@@ -6,6 +6,7 @@ import static java.util.Objects.requireNonNullElse;
 import io.kintsugi.common.authorization.AccessControlList;
 import io.kintsugi.common.authorization.AccessDecision;
 import io.kintsugi.common.authorization.AccessPolicy;
+import io.kintsugi.common.authorization.AclHeaders;
 import io.kintsugi.common.authorization.BucketAccess;
 import io.kintsugi.common.authorization.BucketAccessRules;
 import io.kintsugi.common.authorization.RequestedAction;
@@ -185,7 +186,7 @@ public final class S3AccessControl {
     var rules = access.rules();
     var head = context.head();
     boolean handsOver =
-        AclCodec.BUCKET_OWNER_FULL_CONTROL.equals(head.header(AclCodec.CANNED_HEADER));
+        AclHeaders.BUCKET_OWNER_FULL_CONTROL.equals(head.header(AclHeaders.CANNED_HEADER));
     var owner = access.bucket().newObjectOwner(handsOver);
     var requested = AclCodec.fromHeaders(head, owner, rules.owner());
     if (requested != null && !rules.aclsEnabled() && !handsOver) {

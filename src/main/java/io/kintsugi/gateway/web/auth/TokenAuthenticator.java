@@ -31,6 +31,7 @@ import io.vertx.core.Future;
 import io.vertx.core.MultiMap;
 import io.vertx.core.http.HttpHeaders;
 import io.vertx.core.http.HttpServerRequest;
+import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.EnumMap;
 import java.util.Map;
@@ -211,6 +212,21 @@ public final class TokenAuthenticator {
           }
           return new OpenedShareLink(link.object(), acceptToken(creator));
         });
+  }
+
+  /// Returns a secret by which a background task finds the caller's rights later. It is a share link
+  /// to no object, so it gives nothing by itself, and ends with the caller's credential.
+  public Future<String> delegate(HttpServerRequest request, Principal caller, String bucket) {
+    // An identity provider does not report that it has disabled someone.
+    boolean external = caller.user().startsWith(Principal.EXTERNAL_NAME_PREFIX);
+    var expires = env.clock().instant().plus(external ? Duration.ofHours(12) : Duration.ofDays(30));
+    return issueShareLink(request, caller, new SharedObject(bucket, "", null, "none", null, expires))
+        .map(ShareLink::secret);
+  }
+
+  /// Returns the caller of [#delegate] with its present rights, or fails with AUTH_ERROR.
+  public Future<Principal> findDelegator(String secret) {
+    return openShareLink(secret).map(link -> requireNonNull(link.creator()));
   }
 
   /// Returns whether the caller was trusted without a credential, in development mode.

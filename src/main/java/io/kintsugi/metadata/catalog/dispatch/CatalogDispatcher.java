@@ -8,6 +8,7 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.metadata.JournalContract.SyncJournal;
 import io.kintsugi.contract.metadata.KeyRingContract;
 import io.kintsugi.contract.retention.BucketRestoreContract;
+import io.kintsugi.contract.retention.ObjectMoveContract;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -41,7 +42,7 @@ public record CatalogDispatcher(
           CatalogMultipartContract.CREATE_UPLOAD.address());
 
   /// The calls by which lost rows would lead to the deletion of data, or of a key that it needs, or
-  /// to a restore that is reported as done but lacks objects.
+  /// to a restore or move that is reported as done but lacks objects.
   private static final Set<String> NEED_CHECKED_PAGES =
       Set.of(
           CatalogGcContract.RETIRE_SEGMENTS.address(),
@@ -51,6 +52,7 @@ public record CatalogDispatcher(
           RetentionContract.EXPIRE_IDLE_UPLOADS.address(),
           RetentionContract.EXPIRE_ABANDONED_PAGE.address(),
           BucketRestoreContract.RESTORE_PAGE.address(),
+          ObjectMoveContract.READ_MOVE_PAGE.address(),
           KeyRingContract.LIST_DATA_KEYS.address(),
           KeyRingContract.REWRITE_DIGESTS.address(),
           KeyRingContract.ENQUEUE_REWRITES.address());

@@ -6,6 +6,7 @@ import * as format from '../format.js';
 import { DeleteButton } from './deletion.js';
 import { Breadcrumbs, DownloadLink, fileNameOf, folderOf, parameters, useRights, visibleName } from './location.js';
 import { LockCard } from './locks.js';
+import { MoveButton, mayMove } from './move.js';
 import { PreviewCard } from './preview.js';
 import { ReplicasCard, ShardMapCard } from './shards.js';
 import { ShareButton } from './share.js';
@@ -45,6 +46,8 @@ function Actions({ bucket, rights, objectKey: key, version, object }) {
   return html`
     ${!version && rights.may('DeleteObject') && html`
       <${DeleteButton} bucket=${bucket} objectKey=${key} rights=${rights} style="btn-default" onDone=${go({ prefix: folderOf(key) })} />`}
+    ${!version && readable && !key.endsWith('/') && mayMove(bucket, rights) && html`
+      <${MoveButton} bucket=${bucket} rights=${rights} source=${key} style="btn-default" onDone=${({ target }) => go({ key: target })()}>Rename<//>`}
     ${version && readable && mayRestore(rights) && html`<${RestoreButton} ...${target} style="btn-default" onDone=${go({ key })} />`}
     ${readable && html`<${ShareButton} ...${target} style="btn-default" /><${DownloadLink} ...${target} primary />`}`;
 }

@@ -8,6 +8,7 @@ import * as format from '../format.js';
 import { DeleteSelectionDialog } from './deletion.js';
 import { cursorBefore, entriesOf, listingPath } from './listing.js';
 import { Breadcrumbs, DownloadLink, fileNameOf, folderOf, useRights, visibleName } from './location.js';
+import { MoveButton, mayMove } from './move.js';
 import { iconOf } from './preview.js';
 import { ShareButton } from './share.js';
 import { UndeleteButton, mayRestore } from './versions.js';
@@ -96,14 +97,17 @@ export function SelectAll({ rows, selected, onSelect }) {
 
 function SelectionBar({ bucket, prefix, rights, rows, selected, onSelect }) {
   const files = selected.filter((row) => !row.delete_marker);
+  const names = files.map(({ key }) => key.slice(prefix.length));
   function download() {
     if (files.length < selected.length) toast('Deleted objects are not downloaded.', 'info');
-    return downloadArchive(bucket, prefix, files.map(({ key }) => key.slice(prefix.length)));
+    return downloadArchive(bucket, prefix, names);
   }
   return html`
     <div class="selection-bar">
       <${SelectAll} rows=${rows} selected=${selected} onSelect=${onSelect} />
       ${files.length > 0 && rights.may('GetObject') && html`<${ActionButton} action=${download}>Download selected<//>`}
+      ${files.length > 0 && mayMove(bucket, rights) && html`
+        <${MoveButton} bucket=${bucket} rights=${rights} source=${prefix} names=${names} onDone=${() => onSelect([])}>Move selected<//>`}
       ${selected.length > 0 && rights.may('DeleteObject') && html`
         <${DialogButton} dialog=${html`
           <${DeleteSelectionDialog} bucket=${bucket} rights=${rights} selection=${selected} onDone=${() => onSelect([])} />`}>
@@ -134,8 +138,10 @@ export function Pager({ bucket, view, next, children }) {
 
 function RowActions({ bucket, rights, row }) {
   if (row.delete_marker) return mayRestore(rights) && html`<${UndeleteButton} bucket=${bucket} objectKey=${row.key} />`;
-  return rights.may('GetObject') && html`
-    <${ShareButton} bucket=${bucket} objectKey=${row.key} /><${DownloadLink} bucket=${bucket} objectKey=${row.key} />`;
+  return html`
+    ${mayMove(bucket, rights) && html`<${MoveButton} bucket=${bucket} rights=${rights} source=${row.key}>Rename<//>`}
+    ${!row.folder && rights.may('GetObject') && html`
+      <${ShareButton} bucket=${bucket} objectKey=${row.key} /><${DownloadLink} bucket=${bucket} objectKey=${row.key} />`}`;
 }
 
 function EmptyFolder({ view, rights }) {
@@ -167,7 +173,7 @@ function Entries({ bucket, view, rights, page }) {
     ['Name', nameCell, '', 'key'],
     ['Size', (row) => !row.folder && !row.delete_marker && format.bytes(row.size), 'number', 'size'],
     ['Modified', (row) => !row.folder && html`<${Time} value=${row.modified} />`, '', 'modified'],
-    ['', (row) => !row.folder && html`<${RowActions} bucket=${bucket} rights=${rights} row=${row} />`, 'row-actions'],
+    ['', (row) => html`<${RowActions} bucket=${bucket} rights=${rights} row=${row} />`, 'row-actions'],
   ];
   const selected = rows.filter((row) => chosen.has(row.key));
   return html`

@@ -2,6 +2,7 @@ import { html, useState } from '../lib.js';
 import { can, request, url, useResource } from '../api.js';
 import { Advice } from '../advice.js';
 import { ActionButton, Card, ConfirmButton, Detail, DialogButton, Empty, Loaded, PageHeader, Progress, Stat, Status, Table, Time } from '../components.js';
+import { CANCEL_MOVE, cancelMove } from '../objects/move.js';
 import { CANCEL_RESTORE, cancelRestore } from '../objects/restores.js';
 import { awaitingRebuild, current, healingObstacle } from '../safety.js';
 import * as format from '../format.js';
@@ -38,6 +39,7 @@ const CONTROLS = {
     cancel: 'The import cannot be resumed, and forgets its credentials. The objects that were copied remain.',
   },
   restore: { run: ({ id, subject }) => cancelRestore({ bucket: subject, id: id.slice('restore/'.length) }), cancel: CANCEL_RESTORE },
+  'object-move': { run: ({ id, subject }) => cancelMove({ bucket: subject, id: id.slice('object-move/'.length) }), cancel: CANCEL_MOVE },
   'tree-verification': {
     run: ({ subject }) => request('DELETE', url`/api/v1/trees/${subject}/verify`),
     cancel: 'The remaining files stay unchecked. The next verification starts from the beginning, a full interval from now.',

@@ -32,7 +32,7 @@ enum TaskAction implements LabeledEnum {
       case REBALANCE -> task.progress() == null ? List.of() : List.of(toggle, CANCEL);
       case RESTRIPE -> wholeKind ? List.of() : List.of(toggle);
       case HEAL -> wholeKind || isAutomaticHeal(task) ? List.of() : List.of(CANCEL);
-      case TREE_VERIFICATION, RESTORE -> wholeKind ? List.of() : List.of(CANCEL);
+      case TREE_VERIFICATION, RESTORE, OBJECT_MOVE -> wholeKind ? List.of() : List.of(CANCEL);
       case EXPIRY -> List.of(busy ? CANCEL : START);
       case GC -> busy ? List.of() : List.of(START);
       default -> List.of();

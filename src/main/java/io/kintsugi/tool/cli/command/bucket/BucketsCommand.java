@@ -23,6 +23,7 @@ import picocli.CommandLine.Parameters;
     subcommands = {
       BucketRestoreCommand.class,
       BurstsCommand.class,
+      MoveCommand.class,
       RetainedVersionsCommand.class,
       ExplainCommand.class,
       NotificationsCommand.class

@@ -117,7 +117,7 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
 
   @Command(
       description =
-          "Cancels a scan, heal request, drain, import, restore, rebalance, tree verification or expiry sweep.")
+          "Cancels a scan, heal request, drain, import, restore, move, rebalance, tree verification or expiry sweep.")
   int cancel(@Parameters(paramLabel = "ID") String id) {
     return control(id, "cancel");
   }
@@ -149,6 +149,9 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
     } else if (cancel && id.startsWith("restore/") && find(id) instanceof ObjectNode task) {
       var bucket = task.path("subject").asText();
       data = api().delete("/api/v1/buckets/" + bucket + id.replace("restore/", "/restores/"));
+    } else if (cancel && id.startsWith("object-move/") && find(id) instanceof ObjectNode task) {
+      var bucket = task.path("subject").asText();
+      data = api().delete("/api/v1/buckets/" + bucket + id.replace("object-move/", "/moves/"));
     } else if (find(id) == null) {
       throw new CliException(
           "NOT_FOUND", "Task " + id + " does not exist. 'kintsugi tasks --all' lists the tasks.");
@@ -160,7 +163,7 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
               + " task "
               + id
               + ". Scans, drains, rebalances, imports and restripes can be paused. Scans, drains,"
-              + " rebalances, imports, restores, heal requests, tree verifications and expiry sweeps can"
+              + " rebalances, imports, restores, moves, heal requests, tree verifications and expiry sweeps can"
               + " be cancelled.");
     }
     return printMessage(
