@@ -48,6 +48,7 @@ class AccessInvariantIT {
           AccessOperation.COPY_TO_ANOTHER_KEY,
           AccessOperation.COPY_IN_PARTS,
           AccessOperation.REBUILD_AFTER_RENAMES,
+          AccessOperation.MOVE_OBJECTS,
           AccessOperation.RESTORE_BUCKET_UNDER_ANOTHER_NAME,
           AccessOperation.BLOCK_PUBLIC_ACCESS,
           AccessOperation.REUSE_GROUP_AND_POLICY_NAMES,

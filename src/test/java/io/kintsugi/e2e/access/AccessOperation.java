@@ -18,6 +18,7 @@ enum AccessOperation {
   COPY_TO_ANOTHER_KEY(Needs.NODE, ObjectAccessSteps::copyToAnotherKey),
   COPY_IN_PARTS(Needs.NODE, ObjectAccessSteps::copyInParts),
   RENAME(Needs.NODE, ObjectAccessSteps::rename),
+  MOVE_OBJECTS(Needs.NODE, ObjectAccessSteps::moveAndMoveBack),
   RESTORE_OBJECTS(Needs.NODE, ObjectAccessSteps::restoreObjects),
   RESTORE_BUCKET(Needs.NODE, ObjectAccessSteps::restoreBuckets),
   RESTORE_BUCKET_UNDER_ANOTHER_NAME(Needs.NODE, ObjectAccessSteps::restoreBucketsUnderOtherNames),

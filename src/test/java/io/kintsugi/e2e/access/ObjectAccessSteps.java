@@ -112,6 +112,23 @@ final class ObjectAccessSteps {
     trial.checkAccessToSameData(server);
   }
 
+  /// Other rules may apply to another name, so each object returns to its own.
+  static void moveAndMoveBack(AccessTrial trial) throws Exception {
+    var server = trial.populate();
+    var node = trial.sites().primary().running();
+    int moves = 0;
+    for (var version : trial.recordAccess(server).versions()) {
+      var name = version.bucket() + "/" + version.key();
+      var away = name + "-moved";
+      if (version.latest() && node.tryCommand("buckets move " + name + " " + away).code() == 0) {
+        node.runCommand("buckets move " + away + " " + name);
+        moves++;
+      }
+    }
+    assertThat(moves).isPositive();
+    trial.checkAccessToSameData(server);
+  }
+
   /// The objects are restored to a time at which they were more open than at their deletion.
   static void restoreObjects(AccessTrial trial) throws Exception {
     var server = trial.populate();
