@@ -241,7 +241,8 @@ class RestAccessControlTest extends RestFixture {
             + "|insertMetric(Batch)?|insertValue|receiveRemoteWrite";
     var withoutEffect = "computeOnWorker|planPool|startOidcLogin|signIn|signOut";
     var auditedByHandler =
-        "signInWithPassword|changePassword|finishOidcLogin|shareObject|shareTreeFile";
+        "signInWithPassword|changePassword|finishOidcLogin|shareObject|shareTreeFile"
+            + "|(start|cancel)Move";
     for (var operation : ApiContract.load(vertx).await().operations()) {
       boolean audited =
           switch (RestAccessRule.of(operation)) {

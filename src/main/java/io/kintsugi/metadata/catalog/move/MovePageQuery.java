@@ -61,7 +61,10 @@ record MovePageQuery(Database db) {
   }
 
   private Future<List<MoveCandidate>> describe(String bucket, List<String> keys) {
-    return db.query(DESCRIBE, bucket, keys.toArray(String[]::new))
+    return db.inTransaction(tx -> {
+          Database.usePlansFor(tx, keys.size());
+          return Database.run(tx, DESCRIBE, bucket, keys.toArray(String[]::new));
+        })
         .map(rows -> SqlRows.map(rows, MovePageQuery::toCandidate));
   }
 
