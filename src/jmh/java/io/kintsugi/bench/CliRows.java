@@ -35,6 +35,8 @@ final class CliRows {
                   "buckets restore of a deleted bucket with {count} objects, without a time",
                   CliRows::restoreBucket)
               .alone(),
+          row("cli-move", 2000, 4 * KIB, "buckets move of {count} objects of {size}", CliRows::move)
+              .alone(),
           script("cli-users", "users add {new}", "keys add --user {new}", "users remove {new}"),
           script("cli-scan", "scan start --bucket {bucket} --mode Deep --watch"),
           script("cli-heal", "heal request {bucket}/{key} --watch"),
@@ -108,6 +110,12 @@ final class CliRows {
     var bucket = RestRows.Deletion.create(side, in).bucket();
     side.s3().call("DELETE", bucket);
     return side.programs().kintsugi("buckets", "restore", bucket);
+  }
+
+  private static Step move(EverydaySide side, RowInputs in) throws Exception {
+    var bucket = side.newBucket();
+    DataSet.fill(side, bucket + "/old", in);
+    return side.programs().kintsugi("buckets", "move", bucket + "/old/", bucket + "/new/");
   }
 
   private static String mixedBucket(EverydaySide side, RowInputs in) throws Exception {
