@@ -61,10 +61,7 @@ record MovePageQuery(Database db) {
   }
 
   private Future<List<MoveCandidate>> describe(String bucket, List<String> keys) {
-    return db.inTransaction(tx -> {
-          Database.usePlansFor(tx, keys.size());
-          return Database.run(tx, DESCRIBE, bucket, keys.toArray(String[]::new));
-        })
+    return db.query(DESCRIBE, bucket, keys.toArray(String[]::new))
         .map(rows -> SqlRows.map(rows, MovePageQuery::toCandidate));
   }
 

@@ -232,7 +232,6 @@ public record ObjectMoveRepository(Database db, RuntimeEnvironment env, Retentio
       return Future.succeededFuture(move);
     }
     var name = page.id().bucket();
-    Database.usePlansFor(tx, page.candidates().size());
     return ObjectRowMapper.lockBucket(tx, name)
         .map(buckets -> requireWritable(name, requireSameBucket(task, buckets.get(name))))
         .compose(_ ->
