@@ -58,6 +58,7 @@ class S3ProtocolIT {
     node = SharedNode.get();
     sdk = new NodeS3Client(node.s3Url());
     sdk.createBucket("plain");
+    sdk.createBucket("plain-copies");
     ok("PUT /plain/source", "0123456789");
   }
 
@@ -292,9 +293,11 @@ class S3ProtocolIT {
           assertThat(part.size()).isEqualTo(3);
           assertThat(part.getValueForField(algorithm.element(), String.class)).contains(second);
         });
-    assertThat(
-            elements(
-                ok("PUT " + path + "-copy", "", "x-amz-copy-source: " + path), algorithm.element()))
+    var source = "x-amz-copy-source: " + path;
+    assertThat(elements(ok("PUT " + path + "-copy", "", source), algorithm.element()))
+        .as("a shared copy keeps the parts")
+        .containsExactly(expected);
+    assertThat(elements(ok("PUT /plain-copies/" + key, "", source), algorithm.element()))
         .containsExactly(whole);
   }
 
