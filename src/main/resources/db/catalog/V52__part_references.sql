@@ -17,7 +17,8 @@ $$;
 
 -- As before, but data without a live version may have no retained one either.
 CREATE OR REPLACE FUNCTION share_data(owners uuid[], OUT bytes bigint, OUT shared_growth bigint)
-LANGUAGE sql AS $$
+LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan SET enable_seqscan = off AS $$
+BEGIN
   WITH shared AS (
     UPDATE version v
        SET live_references = coalesce(live_references, (NOT retained)::int)
@@ -27,8 +28,18 @@ LANGUAGE sql AS $$
     RETURNING size_bytes, retained_references,
               live_references = cardinality(array_positions(owners, version_id)) AS was_retained)
   SELECT coalesce(sum(size_bytes), 0)::bigint, count(*) FILTER (WHERE retained_references > 0)
-    FROM shared WHERE was_retained
-$$;
+    INTO bytes, shared_growth FROM shared WHERE was_retained;
+END $$;
+
+-- As before, but with a cached plan, because every rename calls it.
+CREATE OR REPLACE FUNCTION lock_data_owners(ids uuid[]) RETURNS bigint
+LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan SET enable_seqscan = off AS $$
+BEGIN
+  RETURN (SELECT count(*) FROM (
+    SELECT FROM version WHERE version_id = ANY(ARRAY(
+      SELECT coalesce(data_id, version_id) FROM version WHERE version_id = ANY(ids)))
+     ORDER BY version_id FOR NO KEY UPDATE) locked);
+END $$;
 
 -- Takes a part's reference for each time that an owner is listed. Returns the data that dies.
 CREATE FUNCTION release_part_data(owners uuid[]) RETURNS TABLE (owner uuid, bucket integer, bytes bigint)

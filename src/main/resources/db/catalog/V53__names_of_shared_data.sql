@@ -56,7 +56,8 @@ ALTER TABLE counted_owner ADD extra_names integer NOT NULL DEFAULT 0;
 -- it, so that it stays right when a node of the previous release moves an owner to another group.
 CREATE TABLE extra_name_count (
   group_id uuid PRIMARY KEY,
-  names    bigint NOT NULL
+  names    bigint NOT NULL,
+  bytes    bigint NOT NULL
 ) WITH (fillfactor = 50);
 
 CREATE FUNCTION count_extra_names() RETURNS trigger
@@ -67,9 +68,10 @@ BEGIN
     RETURN NULL;
   END IF;
   INSERT INTO extra_name_count AS c
-  SELECT id, sum(n) FROM (VALUES (OLD.group_id, -OLD.extra_names), (NEW.group_id, NEW.extra_names)) change(id, n)
+  SELECT id, sum(n), sum(n * size) FROM (VALUES (OLD.group_id, -OLD.extra_names, OLD.size_bytes),
+                                                (NEW.group_id, NEW.extra_names, NEW.size_bytes)) change(id, n, size)
    WHERE id IS NOT NULL GROUP BY id HAVING sum(n) <> 0
-  ON CONFLICT (group_id) DO UPDATE SET names = c.names + excluded.names;
+  ON CONFLICT (group_id) DO UPDATE SET names = c.names + excluded.names, bytes = c.bytes + excluded.bytes;
   DELETE FROM extra_name_count WHERE group_id = OLD.group_id AND names = 0;
   RETURN NULL;
 END $$;
@@ -87,6 +89,25 @@ CREATE VIEW object_count AS
   SELECT group_id, bucket_id, placement_ids, size_bytes,
          versions + coalesce((SELECT names FROM extra_name_count e WHERE e.group_id = c.group_id), 0) AS versions
     FROM version_count c;
+
+-- What the usage of a bucket counts more than once, because live versions share it.
+CREATE VIEW duplicate_usage AS
+  SELECT bucket_id, sum(bytes)::bigint AS duplicate_bytes
+    FROM extra_name_count JOIN version_count USING (group_id) GROUP BY bucket_id;
+
+-- As before, with the duplicate bytes.
+DROP FUNCTION bucket_totals;
+CREATE FUNCTION bucket_totals(small_bytes bigint)
+RETURNS TABLE (first_id integer, members bigint, usage bigint[], duplicate_bytes bigint)
+LANGUAGE sql STABLE AS $$
+  SELECT coalesce(find_bucket(min(name), NULL), min(bucket_id)), count(name),
+         ARRAY[sum(objects), sum(bytes), sum(part_bytes), sum(markers), sum(uploads), sum(parts),
+               sum(extra_entries), sum(retained_versions), sum(retained_bytes)]::bigint[],
+         sum(duplicate_bytes)::bigint
+    FROM bucket LEFT JOIN bucket_usage USING (bucket_id) LEFT JOIN duplicate_usage USING (bucket_id)
+   GROUP BY k, m, strategy, settings ->> 'on_shortage', settings ->> 'layout_mode', name ^@ '.',
+            (bytes + retained_bytes) / nullif(objects + retained_versions, 0) <= small_bytes
+$$;
 
 -- Counts the names of the data that was shared before this migration. Requires the index.
 CREATE FUNCTION recount_shared_data() RETURNS void LANGUAGE sql AS $$

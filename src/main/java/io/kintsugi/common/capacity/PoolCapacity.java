@@ -120,7 +120,7 @@ public final class PoolCapacity {
 
   static double dataBytes(Bucket bucket) {
     var usage = bucket.usage();
-    return usage.countedBytes() + (double) usage.storedVersions() * OBJECT_OVERHEAD_BYTES;
+    return usage.storedBytes() + (double) usage.storedVersions() * OBJECT_OVERHEAD_BYTES;
   }
 
   /// Small objects are stored as `m + 1` copies. The average size stands for all of a bucket.
@@ -145,7 +145,7 @@ public final class PoolCapacity {
         .map(entry ->
             new LayoutCapacity(
                 entry.getKey(),
-                entry.getValue().stream().mapToLong(bucket -> bucket.usage().countedBytes()).sum(),
+                entry.getValue().stream().mapToLong(bucket -> bucket.usage().storedBytes()).sum(),
                 total.estimate(entry.getKey(), space.minReplicas()).usableBytes(),
                 free(entry.getKey())))
         .sorted(

@@ -70,6 +70,9 @@ class SharedCopyIT {
       for (var bucket : buckets) {
         s3().createBucket(b -> b.bucket(bucket.name));
         renamesWithoutWriting(bucket);
+        if (open.isEmpty()) {
+          await("three names that take the space of one").until(() -> storedBytes(node) == SIZE);
+        }
         writesPartsThatAreNoWholeSource(bucket);
         open.add(leavesUploadWithDeletedSource(bucket));
       }
@@ -197,6 +200,10 @@ class SharedCopyIT {
         .containsExactlyInAnyOrderElementsOf(expected.keySet());
     expected.forEach(
         (name, body) -> assertThat(output.resolve("all").resolve(name)).hasBinaryContent(body));
+  }
+
+  private static long storedBytes(RunningNode node) throws Exception {
+    return node.rest().get("/api/v1/pool/capacity").path("layouts").path(0).path("stored_bytes").asLong();
   }
 
   private List<String> query(String sql) throws Exception {

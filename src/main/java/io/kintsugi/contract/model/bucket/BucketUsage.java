@@ -20,6 +20,8 @@ import com.fasterxml.jackson.annotation.Nulls;
 /// @param coveredVersions those of the `objects` that a restore has copied, and of the `markers`
 ///   that it has undone
 /// @param coveredBytes the size of those versions
+/// @param duplicateBytes the part of `bytes` that copies share with other versions. It lags by a
+///   moment, and is 0 except in the lists of buckets that take space.
 public record BucketUsage(
     long objects,
     long bytes,
@@ -32,7 +34,8 @@ public record BucketUsage(
     @JsonSetter(nulls = Nulls.AS_EMPTY) long retainedBytes,
     @JsonSetter(nulls = Nulls.AS_EMPTY) long sharedRetained,
     @JsonSetter(nulls = Nulls.AS_EMPTY) long coveredVersions,
-    @JsonSetter(nulls = Nulls.AS_EMPTY) long coveredBytes) {
+    @JsonSetter(nulls = Nulls.AS_EMPTY) long coveredBytes,
+    @JsonSetter(nulls = Nulls.AS_EMPTY) long duplicateBytes) {
   public static final BucketUsage ZERO = new BucketUsage(0, 0, 0, 0, 0, 0);
   public static final BucketUsage MARKER = new BucketUsage(0, 0, 0, 1, 0, 0);
   public static final BucketUsage UPLOAD = new BucketUsage(0, 0, 0, 0, 1, 0);
@@ -40,6 +43,39 @@ public record BucketUsage(
   public BucketUsage(
       long objects, long bytes, long partBytes, long markers, long uploads, long parts) {
     this(objects, bytes, partBytes, markers, uploads, parts, 0, 0, 0, 0, 0, 0);
+  }
+
+  public BucketUsage(
+      long objects,
+      long bytes,
+      long partBytes,
+      long markers,
+      long uploads,
+      long parts,
+      long extraEntries,
+      long retainedVersions,
+      long retainedBytes,
+      long sharedRetained,
+      long coveredVersions,
+      long coveredBytes) {
+    this(
+        objects,
+        bytes,
+        partBytes,
+        markers,
+        uploads,
+        parts,
+        extraEntries,
+        retainedVersions,
+        retainedBytes,
+        sharedRetained,
+        coveredVersions,
+        coveredBytes,
+        0);
+  }
+
+  public static BucketUsage ofDuplicates(long sizeBytes) {
+    return new BucketUsage(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, sizeBytes);
   }
 
   public static BucketUsage ofVersion(long sizeBytes) {
@@ -61,6 +97,11 @@ public record BucketUsage(
   /// Returns what counts towards a limit on bytes.
   public long countedBytes() {
     return bytes + retainedBytes - coveredBytes;
+  }
+
+  /// Returns the data that takes space in the pool. The duplicates include the covered bytes.
+  public long storedBytes() {
+    return Math.max(0, bytes + retainedBytes - duplicateBytes);
   }
 
   /// Returns what counts towards a limit on objects. An upload counts as the object it will become.
@@ -91,7 +132,8 @@ public record BucketUsage(
         retainedBytes,
         sharedRetained,
         coveredVersions,
-        coveredBytes);
+        coveredBytes,
+        duplicateBytes);
   }
 
   public BucketUsage plus(BucketUsage other) {
@@ -115,6 +157,7 @@ public record BucketUsage(
         retainedBytes + sign * other.retainedBytes,
         sharedRetained + sign * other.sharedRetained,
         coveredVersions + sign * other.coveredVersions,
-        coveredBytes + sign * other.coveredBytes);
+        coveredBytes + sign * other.coveredBytes,
+        duplicateBytes + sign * other.duplicateBytes);
   }
 }

@@ -232,10 +232,17 @@ public final class BucketRepository {
 
   public Future<CatalogContract.BucketList> list(ListBuckets request) {
     var source =
-        request.selection() == ListBuckets.Selection.TOTALS
-            ? "quota_bytes, quota_objects, t.* FROM bucket JOIN bucket_totals(%s) t ON bucket_id = first_id"
-                .formatted(ErasureGeometry.SMALL_SEGMENT_BYTES)
-            : BucketUsageCounters.COLUMNS + ", 1 AS members FROM bucket";
+        switch (request.selection()) {
+          case TOTALS ->
+              "quota_bytes, quota_objects, t.* FROM bucket JOIN bucket_totals(%s) t ON bucket_id = first_id"
+                  .formatted(ErasureGeometry.SMALL_SEGMENT_BYTES);
+          case STORED ->
+              BucketUsageCounters.COLUMNS
+                  + ", 1 AS members, duplicate_bytes"
+                  + " FROM bucket LEFT JOIN duplicate_usage USING (bucket_id)";
+          case ALL, DELETED, ONE_PER_LAYOUT, RETAINING, SHARED ->
+              BucketUsageCounters.COLUMNS + ", 1 AS members FROM bucket";
+        };
     var condition =
         switch (request.selection()) {
           case ALL -> "name IS NOT NULL";

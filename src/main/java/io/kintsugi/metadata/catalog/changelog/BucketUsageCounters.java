@@ -223,7 +223,10 @@ public final class BucketUsageCounters {
 
   /// Reads a row with [#COLUMNS].
   public static BucketUsage toUsage(Row row) {
-    return toUsage(row, "usage");
+    var usage = toUsage(row, "usage");
+    var duplicates =
+        row.getColumnIndex("duplicate_bytes") < 0 ? null : row.getLong("duplicate_bytes");
+    return duplicates == null ? usage : usage.plus(BucketUsage.ofDuplicates(duplicates));
   }
 
   private static BucketUsage toUsage(Row row, String column) {
