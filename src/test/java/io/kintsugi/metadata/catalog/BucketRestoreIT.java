@@ -416,6 +416,27 @@ class BucketRestoreIT {
   }
 
   @Test
+  void originalCountsAgainWhenItsRestoredCopyIsDeleted() {
+    create("versioned-uncovered");
+    catalog.sql("UPDATE bucket SET quota_bytes = 1000 WHERE name = 'versioned-uncovered'");
+    put("key");
+    long counted = catalog.call(CatalogContract.GET_BUCKET, new GetBucket(bucket)).usage().bytes();
+    var good = now();
+    var hide = List.of(new DeleteKey("key", null, WritePrecondition.NONE));
+    catalog.call(CatalogContract.DELETE_OBJECTS, new DeleteObjects(bucket, hide));
+    run(to(good));
+
+    var find = new CatalogContract.FindObject(bucket, "key", null);
+    var copy = catalog.call(CatalogContract.FIND_OBJECT, find).versionId();
+    var remove = List.of(new DeleteKey("key", copy, WritePrecondition.NONE));
+    catalog.call(CatalogContract.DELETE_OBJECTS, new DeleteObjects(bucket, remove));
+
+    var usage = catalog.call(CatalogContract.GET_BUCKET, new GetBucket(bucket)).usage();
+    assertThat(usage.countedBytes()).isPositive().isEqualTo(counted);
+    assertThat(countMiscounted()).isZero();
+  }
+
+  @Test
   void coveredVersionsCanBeDeletedFromAFullBucket() {
     create("soft-versioned-full");
     catalog.sql("UPDATE bucket SET quota_objects = 1 WHERE name = 'soft-versioned-full'");

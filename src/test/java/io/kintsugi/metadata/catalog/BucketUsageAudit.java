@@ -65,7 +65,7 @@ public final class BucketUsageAudit {
       UNION ALL
       SELECT format('bucket %s lacks %s covered versions and %s bytes', bucket_id, sum(n), sum(bytes))
         FROM (SELECT bucket_id, 1, size_bytes FROM version
-               WHERE deleted_seq IS NULL AND attributes ->> 'covered' IS NOT NULL
+               WHERE deleted_seq IS NULL AND attributes ->> 'covered' = '1'
               UNION ALL SELECT bucket_id, -covered_versions, -covered_bytes FROM bucket_usage)
              item(bucket_id, n, bytes)
        GROUP BY bucket_id HAVING sum(n) <> 0 OR sum(bytes) <> 0

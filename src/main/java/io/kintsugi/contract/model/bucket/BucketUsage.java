@@ -94,6 +94,10 @@ public record BucketUsage(
     return new BucketUsage(0, 0, 0, 0, 0, 0, 0, versions, sizeBytes, shared, 0, 0);
   }
 
+  public static BucketUsage ofCovered(long sizeBytes) {
+    return new BucketUsage(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, sizeBytes);
+  }
+
   /// Returns what counts towards a limit on bytes.
   public long countedBytes() {
     return bytes + retainedBytes - coveredBytes;

@@ -19,7 +19,8 @@ public final class VersionAttributes {
   /// Marks a multipart upload that was started over REST, and is therefore aborted when it is idle.
   public static final String REST_UPLOAD = "rest-upload";
 
-  /// Marks a version that a restore has copied, or a delete marker that it has undone.
+  /// Is 1 for a version that a restore has copied, or a delete marker that it has undone. It turns
+  /// to 0 when the copy is deleted.
   public static final String COVERED = "covered";
 
   /// Followed by the key of a tag.

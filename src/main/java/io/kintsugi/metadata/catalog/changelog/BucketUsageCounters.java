@@ -57,13 +57,13 @@ public final class BucketUsageCounters {
           + " AND NOT is_replica_bucket(bucket.name)";
 
   private static final String IS_COVERED =
-      "attributes ->> '%s' IS NOT NULL".formatted(VersionAttributes.COVERED);
+      "attributes ->> '%s' IS NOT DISTINCT FROM '1'".formatted(VersionAttributes.COVERED);
 
   private static final String ADD_COVERED =
       "UPDATE bucket_usage SET covered_versions = covered_versions + $2,"
           + " covered_bytes = covered_bytes + $3 WHERE bucket_id = $1";
 
-  /// Subtracts the versions `$1` and adds `$2` to `$12`. Returns the buckets with a quota that
+  /// Subtracts the versions `$1` and adds `$2` to `$14`. Returns the buckets with a quota that
   /// changed. The subqueries of [#QUOTAS] do not see the update, so they yield the previous usage.
   /// The growth omits that a deleted version is no longer covered, which must not fail its deletion.
   private static final String APPLY =
@@ -73,9 +73,10 @@ public final class BucketUsageCounters {
                sum(d) AS markers, sum(e) AS uploads, sum(f) AS parts, sum(g) AS extra,
                sum(h) AS kept, sum(i) AS kept_bytes, sum(j) AS shared,
                sum(k) AS covered, sum(l) AS covered_bytes
-          FROM (SELECT *, 0, 0 FROM unnest($2::int[], $3::bigint[], $4::bigint[], $5::bigint[],
+          FROM (SELECT * FROM unnest($2::int[], $3::bigint[], $4::bigint[], $5::bigint[],
                                      $6::bigint[], $7::bigint[], $8::bigint[], $9::bigint[],
-                                     $10::bigint[], $11::bigint[], $12::bigint[])
+                                     $10::bigint[], $11::bigint[], $12::bigint[], $13::bigint[],
+                                     $14::bigint[])
                 UNION ALL
                 SELECT v.bucket_id, v.marker::int - 1, -v.size_bytes, 0, -(v.marker::int), 0, 0,
                        CASE WHEN v.retained THEN 0 ELSE -%s END, v.retained::int, 0, 0,
@@ -161,7 +162,7 @@ public final class BucketUsageCounters {
       return Future.succeededFuture();
     }
     var params =
-        new UnnestParameters(INT, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG);
+        new UnnestParameters(INT, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG);
     deltas.forEach((id, d) ->
         params.add(
             id,
@@ -174,7 +175,9 @@ public final class BucketUsageCounters {
             d.extraEntries(),
             d.retainedVersions(),
             d.retainedBytes(),
-            d.sharedRetained()));
+            d.sharedRetained(),
+            d.coveredVersions(),
+            d.coveredBytes()));
     return Database.run(tx, APPLY, params.values((Object) deletedVersions.toArray(UUID[]::new)))
         .compose(rows -> {
           // Buckets with the same owner share a quota.

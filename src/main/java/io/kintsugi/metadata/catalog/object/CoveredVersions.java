@@ -21,8 +21,8 @@ import java.util.function.Supplier;
 ///
 /// A restore adds a copy above the version that it brings back, and above the delete markers that
 /// hid it. These get the attribute [VersionAttributes#COVERED], and count for no limit on objects
-/// or bytes until they are deleted. An attribute is journaled, so a rebuild arrives at the same
-/// usage.
+/// or bytes. An attribute is journaled, so a rebuild arrives at the same usage. When the copy is
+/// deleted, the SQL function `uncover_originals` makes its originals count again.
 public final class CoveredVersions {
   /// For each source `$2` whose key still has the head `$3`, selects the live markers above it and
   /// the live versions with its data. It looks at the latest 100 versions of a key.
@@ -38,7 +38,7 @@ public final class CoveredVersions {
              LATERAL (SELECT * FROM version WHERE version_id = ids.id OFFSET 0) v
        WHERE EXISTS (SELECT FROM bucket WHERE bucket_id = $1 AND versioning = 'Enabled' AND %s)
          AND head_id = (SELECT version_id FROM object WHERE bucket_id = $1 AND key = s.key)
-         AND v.deleted_seq IS NULL AND v.attributes ->> '%s' IS NULL
+         AND v.deleted_seq IS NULL AND v.attributes ->> '%s' IS DISTINCT FROM '1'
          AND (v.marker OR coalesce(v.data_id, v.version_id) = coalesce(s.data_id, s.version_id))
       """
           .formatted(BucketUsageCounters.HAS_QUOTA, VersionAttributes.COVERED);
@@ -81,7 +81,7 @@ public final class CoveredVersions {
 
   private static Future<Row> mark(SqlConnection tx, Row row, ChangeSequencer sequencer) {
     var attributes = new HashMap<>(ObjectRowMapper.toStringMap(row.getJsonObject("attributes")));
-    attributes.put(VersionAttributes.COVERED, "");
+    attributes.put(VersionAttributes.COVERED, "1");
     return KeptVersionRepository.setAttributes(tx, row, attributes, sequencer);
   }
 

@@ -1,5 +1,7 @@
 package io.kintsugi.metadata.catalog.object;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.kintsugi.contract.model.bucket.BucketUsage;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.Database;
@@ -21,7 +23,8 @@ final class DeadSegmentMarker {
       WITH released AS MATERIALIZED (SELECT * FROM release_versions($1::uuid[], $2))
       SELECT bucket, sum(growth)::bigint, ARRAY(
         SELECT mark_segments_dead(array_agg(owner), array_agg(deleted) FILTER (WHERE $2), now())
-          FROM released WHERE dies), sum(shared_growth)
+          FROM released WHERE dies), sum(shared_growth),
+        uncover_originals(array_agg(id) FILTER (WHERE owner <> id AND NOT $2))
         FROM released GROUP BY bucket
       """;
 
@@ -79,6 +82,9 @@ final class DeadSegmentMarker {
           for (var row : rows) {
             sequencer.subtractUsage(
                 row.getInteger(0), BucketUsage.ofRetained(0, -row.getLong(1), -row.getLong(3)));
+            for (long sizeBytes : requireNonNullElse(row.getArrayOfLongs(4), new Long[0])) {
+              sequencer.subtractUsage(row.getInteger(0), BucketUsage.ofCovered(sizeBytes));
+            }
             growth += row.getLong(1);
             closedTasks = List.of(row.getArrayOfLongs(2));
           }

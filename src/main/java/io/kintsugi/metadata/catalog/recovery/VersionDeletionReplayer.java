@@ -60,6 +60,7 @@ final class VersionDeletionReplayer {
         ? Future.succeededFuture()
         : Future.all(
             Database.run(tx, RELEASE, values[0], values[2]),
+            Database.run(tx, "SELECT uncover_originals($1::uuid[])", values[0]),
             Database.run(tx, MARK_DELETED, values));
   }
 
