@@ -137,9 +137,11 @@ abstract class StreamEndpoint {
     }
     finish();
     failure = reason;
-    if (peer == null) {
-      multiplexer.recordEarlyFailure(streamId, reason);
-    } else if (notifyPeer) {
+    // A sender's ERROR frame may wait behind its data, while the answer to a CREDIT overtakes it.
+    if (peer == null || (notifyPeer && failureKind() == StreamFrame.Kind.ERROR)) {
+      multiplexer.recordFailure(streamId, reason);
+    }
+    if (notifyPeer) {
       sendFrame(failureKind(), 0, StreamFrame.encodeFailure(reason));
     }
     onFailed(reason);

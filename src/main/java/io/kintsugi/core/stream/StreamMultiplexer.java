@@ -45,7 +45,7 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
   private static final DeliveryOptions OPTIONS = StreamFrame.Codec.options();
 
   private static final Logger LOG = LoggerFactory.getLogger(StreamMultiplexer.class);
-  private static final int MAX_EARLY_FAILURES = 1_024;
+  private static final int MAX_RECENT_FAILURES = 1_024;
 
   private final EventBus eventBus;
   private final ClusterRouter router;
@@ -54,11 +54,11 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
   private final Timeouts timeouts;
   private final Future<Void> registered;
   private final Map<Long, StreamEndpoint> streams = new HashMap<>();
-  private final Map<Long, KintsugiException> earlyFailures =
+  private final Map<Long, KintsugiException> recentFailures =
       new LinkedHashMap<>() {
         @Override
         protected boolean removeEldestEntry(Map.Entry<Long, KintsugiException> eldest) {
-          return size() > MAX_EARLY_FAILURES;
+          return size() > MAX_RECENT_FAILURES;
         }
       };
   private long lastStreamId;
@@ -145,9 +145,9 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
     streams.remove(endpoint.streamId, endpoint);
   }
 
-  /// Stores the failure of a stream whose peer has not connected yet, to report it later.
-  void recordEarlyFailure(long streamId, KintsugiException reason) {
-    earlyFailures.put(streamId, reason);
+  /// Stores the failure of a stream, to answer its peer's later frames with it.
+  void recordFailure(long streamId, KintsugiException reason) {
+    recentFailures.put(streamId, reason);
   }
 
   public int openStreamCount() {
@@ -174,7 +174,7 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
     } else {
       reject(
           frame,
-          earlyFailures.getOrDefault(
+          recentFailures.getOrDefault(
               frame.streamId(), KintsugiException.unavailable("The stream peer no longer exists")));
     }
   }
