@@ -9,8 +9,10 @@ import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
 import io.kintsugi.contract.model.bucket.BucketEventType;
 import io.kintsugi.contract.model.checksum.BodyChecksum;
+import io.kintsugi.contract.model.checksum.ChecksumType;
 import io.kintsugi.contract.model.checksum.ObjectChecksum;
 import io.kintsugi.contract.model.object.ByteRange;
+import io.kintsugi.contract.model.object.CopyOptions;
 import io.kintsugi.contract.model.object.EncryptionMode;
 import io.kintsugi.contract.model.object.EncryptionRequest;
 import io.kintsugi.contract.model.object.ObjectInfo;
@@ -132,7 +134,18 @@ final class CopyObjectHandler {
         source.dataKey() == null ? null : new EncryptionRequest(request.sourceCustomerKey());
     return request.sourceBucket().equals(request.bucket())
         && Objects.equals(existing, encryption)
-        && (isSameKey(request) || !writePipeline.isPacked(source.range().lengthBytes()));
+        && (isSameKey(request) || !writePipeline.isPacked(source.range().lengthBytes()))
+        && !needsSinglePart(request.options(), source.entry().info());
+  }
+
+  /// A shared copy keeps the parts of its source, and S3 defines no SHA or MD5 checksum of a whole
+  /// object that has parts.
+  private static boolean needsSinglePart(CopyOptions options, ObjectInfo source) {
+    var algorithm = options.checksumAlgorithm();
+    return algorithm != null
+        && options.changesChecksum(source)
+        && !algorithm.supports(ChecksumType.FULL_OBJECT)
+        && source.etag().contains("-");
   }
 
   private Future<ShareResult> share(

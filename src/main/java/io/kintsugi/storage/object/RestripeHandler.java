@@ -16,7 +16,6 @@ import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogRestripeContract;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SegmentSwapped;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
-import io.kintsugi.contract.model.object.EncryptionMode;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.Segment;
@@ -354,10 +353,10 @@ final class RestripeHandler {
         .compose(this::verifyShards);
   }
 
-  /// Compares the data with the manifest's MD5, which covers parts and single-segment objects. With
-  /// SSE-S3 that is the MD5 of the plaintext, which is not available here.
+  /// Compares the data with the manifest's MD5, which covers parts and single-segment objects. That
+  /// of an encrypted object is not the MD5 of the stored bytes.
   private static Future<Void> verifyMd5(SegmentManifest manifest, String md5) {
-    if (EncryptionMetadata.mode(manifest.draft().attributes().headers()) == EncryptionMode.SSE_S3) {
+    if (EncryptionMetadata.mode(manifest.draft().attributes().headers()) != null) {
       return Future.succeededFuture();
     }
     var segment = manifest.draft().segment();

@@ -764,7 +764,6 @@ class EncryptionIT {
   }
 
   @Test
-  @Tag("long")
   void restripeKeepsObjectsReadable() throws Exception {
     var objects = populate("restriped");
 

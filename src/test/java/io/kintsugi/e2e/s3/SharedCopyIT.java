@@ -14,7 +14,10 @@ import io.kintsugi.tool.extract.ExtractRun;
 import java.io.ByteArrayOutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.ByteBuffer;
 import java.security.MessageDigest;
+import java.util.zip.CRC32C;
+import software.amazon.awssdk.services.s3.model.CopyObjectResult;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -116,18 +119,30 @@ class SharedCopyIT {
     bucket.rename("again", "renamed");
     bucket.assertCopiedParts("renamed");
 
-    var summed =
-        s3().copyObject(b ->
+    var crc = new CRC32C();
+    crc.update(BODY);
+    var summed = copyWithChecksum(bucket, "CRC32C");
+    assertThat(ByteBuffer.wrap(Base64.getDecoder().decode(summed.checksumCRC32C())).getInt())
+        .isEqualTo((int) crc.getValue());
+    assertThat(segments()).isEqualTo(written);
+
+    // A replica or an import could not store this checksum with parts.
+    var hashed = copyWithChecksum(bucket, "SHA256");
+    assertThat(Base64.getDecoder().decode(hashed.checksumSHA256()))
+        .isEqualTo(MessageDigest.getInstance("SHA-256").digest(BODY));
+    assertThat(hashed.eTag()).doesNotContain("-");
+  }
+
+  private CopyObjectResult copyWithChecksum(Bucket bucket, String algorithm) {
+    expected.put(bucket.name + "/" + algorithm, BODY);
+    return s3().copyObject(b ->
             b.sourceBucket(bucket.name)
                 .sourceKey("renamed")
                 .destinationBucket(bucket.name)
-                .destinationKey("summed")
+                .destinationKey(algorithm)
                 .serverSideEncryption(bucket.encryption)
-                .checksumAlgorithm("SHA256"));
-    expected.put(bucket.name + "/summed", BODY);
-    assertThat(Base64.getDecoder().decode(summed.copyObjectResult().checksumSHA256()))
-        .isEqualTo(MessageDigest.getInstance("SHA-256").digest(BODY));
-    assertThat(segments()).isEqualTo(written);
+                .checksumAlgorithm(algorithm))
+        .copyObjectResult();
   }
 
   private void writesPartsThatAreNoWholeSource(Bucket bucket) {
