@@ -146,7 +146,8 @@ record Workload(
     }
     var next = new AtomicInteger();
     return switch (kind) {
-      case HEAL -> _ -> loseDisk(store, next.getAndIncrement() % ComparedStore.disksPerNode(nodes) + 1);
+      case HEAL ->
+          _ -> loseDisk(store, next.getAndIncrement() % ComparedStore.disksPerNode(nodes) + 1);
       case GET, DISTANT_GET -> duration -> get(store, endpoints, duration);
       case COLD_GET -> _ -> getCold(store);
       case RANGE_GET -> duration -> getRanges(store, duration);

@@ -92,9 +92,7 @@ class ByteStreamClusterTest {
     awaitResult(left.call(() -> sink.write(Buffer.buffer("x"))));
     // Blocks the receiver's sockets, as a slow link would.
     var resume = new CompletableFuture<Void>();
-    ((VertxInternal) rightNode)
-        .nettyEventLoopGroup()
-        .forEach(loop -> loop.execute(resume::join));
+    ((VertxInternal) rightNode).nettyEventLoopGroup().forEach(loop -> loop.execute(resume::join));
     int blocks =
         left.call(() -> {
           int count = 0;

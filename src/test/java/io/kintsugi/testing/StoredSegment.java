@@ -86,7 +86,8 @@ public record StoredSegment(SegmentRow row, List<byte[]> files) {
             checksums,
             files.getFirst().length,
             locations);
-    var row = new SegmentRow(bucket, "standard", key, writeId.toString(), 1, segment, CREATED, null);
+    var row =
+        new SegmentRow(bucket, "standard", key, writeId.toString(), 1, segment, CREATED, null);
     return new StoredSegment(row, files);
   }
 

@@ -84,7 +84,8 @@ public final class AclHeaders {
     headers.put(
         CANNED_HEADER,
         Stream.of("public-read", "public-read-write", "authenticated-read", "log-delivery-write")
-            .filter(name -> granted.contains(requireNonNull(cannedEntries(name, bucketOwner)).getLast()))
+            .filter(name ->
+                granted.contains(requireNonNull(cannedEntries(name, bucketOwner)).getLast()))
             .toList());
     return headers;
   }

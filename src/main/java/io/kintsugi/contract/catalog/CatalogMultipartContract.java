@@ -201,8 +201,9 @@ public final class CatalogMultipartContract {
   /// PRECONDITION_FAILED, or with INVALID_REQUEST where `what` is `invalid-part`,
   /// `invalid-part-order`, `size`, `checksum-mismatch` or `entity-too-small` (a part other than the
   /// last is under 5 MiB). The upload stays open after a failure. A valid request fails with
-  /// CONFLICT (`what=unwritten-part`) if it lists references that are not one whole source in order.
-  /// Once the first part is written, its detail `version` is the S3 version id to come, if any.
+  /// CONFLICT (`what=unwritten-part`) if it lists references that are not one whole source in
+  /// order. Once the first part is written, its detail `version` is the S3 version id to come, if
+  /// any.
   ///
   /// @param sizeBytes the expected total size, or null if the client sent none
   /// @param checksum the expected checksum of the object, or null

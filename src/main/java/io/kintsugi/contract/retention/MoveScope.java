@@ -29,7 +29,8 @@ public record MoveScope(String source, String target, List<String> names, boolea
         namesFolder(source)
             ? target + (namesFolder(target) ? "" : "/")
             : target + (namesFolder(target) ? source.substring(source.lastIndexOf('/') + 1) : "");
-    var objectsFirst = names.stream().distinct().sorted(Comparator.comparing(MoveScope::namesFolder));
+    var objectsFirst =
+        names.stream().distinct().sorted(Comparator.comparing(MoveScope::namesFolder));
     var scope = new MoveScope(source, completed, objectsFirst.toList(), overwrite);
     scope.validate();
     return scope;

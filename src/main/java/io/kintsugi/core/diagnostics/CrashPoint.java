@@ -54,7 +54,8 @@ public enum CrashPoint {
   PART_COMMITTED,
   /// Before a part that refers to the data of its source commits.
   REFERENCE_COMMITTING,
-  /// After a part that refers to the data of its source commits, before journaling and the response.
+  /// After a part that refers to the data of its source commits, before journaling and the
+  /// response.
   REFERENCE_COMMITTED,
   /// Before a multipart completion commits.
   UPLOAD_COMMITTING,

@@ -46,7 +46,8 @@ final class ObjectMoveRunner {
 
   private void runRound() {
     pause = Duration.ofSeconds(3);
-    running = term.bus().call(ObjectMoveContract.LIST_RUNNING_MOVES, new ListRunningMoves()).moves();
+    running =
+        term.bus().call(ObjectMoveContract.LIST_RUNNING_MOVES, new ListRunningMoves()).moves();
     KintsugiException failure = null;
     for (var move : running) {
       try {

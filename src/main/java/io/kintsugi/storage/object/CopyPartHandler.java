@@ -73,8 +73,8 @@ final class CopyPartHandler {
             request.number(),
             source.range().lengthBytes(),
             request.customerKey())
-        .compose(job ->
-            canReference(entry, job) ? reference(request, source, job) : write(source, job))
+        .compose(
+            job -> canReference(entry, job) ? reference(request, source, job) : write(source, job))
         .map(part ->
             new PartStored(
                 part.etag(),
@@ -115,9 +115,8 @@ final class CopyPartHandler {
                 requireNonNull(digests.etag()),
                 digests.checksum()))
         .compose(part -> writePipeline.reference(part, source::isCallerWaiting))
-        .map(
-            part ->
-                new PartStored(part.etag(), part.sizeBytes(), part.checksum(), null, encryption))
+        .map(part ->
+            new PartStored(part.etag(), part.sizeBytes(), part.checksum(), null, encryption))
         .recover(cause ->
             KintsugiException.from(cause).is(FailureReason.SOURCE)
                 ? write(source, job)

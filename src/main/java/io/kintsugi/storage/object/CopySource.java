@@ -21,6 +21,7 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.stream.BufferLease;
+import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.kintsugi.storage.object.encryption.DecryptingContentSource;
 import io.kintsugi.storage.object.read.ObjectReaderFactory;
 import io.kintsugi.storage.object.read.ReadHoldKeeper;
@@ -149,11 +150,10 @@ final class CopySource {
           Future<?> hashed =
               md5 == null
                   ? Future.succeededFuture()
-                  : env.compute(
-                      () -> {
-                        md5.update(bytes.getBytes());
-                        return md5;
-                      });
+                  : env.compute(() -> {
+                    md5.update(ZeroCopyBuffers.view(bytes));
+                    return md5;
+                  });
           return hashed.andThen(_ -> BufferLease.release(bytes)).mapEmpty();
         };
     var memory = new WriteMemory(services.memoryLimiter(), body.memoryBytes(), caller);

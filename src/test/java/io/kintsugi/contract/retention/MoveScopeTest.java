@@ -41,7 +41,9 @@ class MoveScopeTest {
     var scope = MoveScope.parse("", "c", List.of("b/", "x", "x"), false);
 
     assertThat(scope.entries()).containsExactly("x", "b/");
-    assertThat(List.of("x", "xy", "b/z", "c/x")).filteredOn(scope::covers).containsExactly("x", "b/z");
+    assertThat(List.of("x", "xy", "b/z", "c/x"))
+        .filteredOn(scope::covers)
+        .containsExactly("x", "b/z");
     assertThatThrownBy(() -> MoveScope.parse("", "b/c", List.of("b/"), false))
         .hasMessageContaining("inside");
     assertThatThrownBy(() -> MoveScope.parse("", "c", List.of("b/z"), false))

@@ -690,7 +690,8 @@ class BucketAuthorizationIT {
     ann.putObjectLockConfiguration(
         r -> r.bucket(bucket).objectLockConfiguration(c -> c.objectLockEnabled("Enabled")));
     var longKey = "f/" + "x".repeat(1_022);
-    Stream.of("f/", "folder/").forEach(key -> ann.putObject(r -> r.bucket(bucket).key(key), RequestBody.empty()));
+    Stream.of("f/", "folder/")
+        .forEach(key -> ann.putObject(r -> r.bucket(bucket).key(key), RequestBody.empty()));
     Stream.of("f/ok", "f/taken", "folder/taken", longKey).forEach(key -> put(ann, key, _ -> {}));
     put(ann, "f/held", r -> r.objectLockLegalHoldStatus("ON"));
 
@@ -698,16 +699,25 @@ class BucketAuthorizationIT {
 
     assertThat(result.code()).isEqualTo(1);
     assertThat(result.out())
-        .contains("2 objects moved, 3 left", "delete markers", "legal hold", "1,024", "--overwrite");
+        .contains(
+            "2 objects moved, 3 left", "delete markers", "legal hold", "1,024", "--overwrite");
     assertThat(keys())
         .containsExactly(
-            "f/held", "f/taken", longKey, "folder/", "folder/ok", "folder/taken", "public/a", "secret/a");
+            "f/held",
+            "f/taken",
+            longKey,
+            "folder/",
+            "folder/ok",
+            "folder/taken",
+            "public/a",
+            "secret/a");
     put(ann, "public/public/a", _ -> {});
     assertThat(move("public/", "").out()).contains("1 object moved", "Move it again");
     assertThat(keys()).contains("a", "public/public/a").doesNotContain("public/a");
     assertThat(List.of(move("no/", "b"), move("secret", "b"), move("f/ok", "b")))
         .allMatch(refused -> refused.code() != 0 && refused.err().contains("does not exist"));
-    assertThat(cli("buckets move %s/a other/a".formatted(bucket)).err()).contains("stays in its bucket");
+    assertThat(cli("buckets move %s/a other/a".formatted(bucket)).err())
+        .contains("stays in its bucket");
     assertThat(cli("buckets move photos/a photos/b").err()).contains("trees");
   }
 
@@ -721,14 +731,17 @@ class BucketAuthorizationIT {
         statement("Deny", BOB, "GetObject", "/*", secret),
         statement("Deny", BOB, "DeleteObject", "/in/kept", "{}"),
         statement("Deny", BOB, "PutObject", "/out/barred", "{}"),
-        statement("Deny", BOB, "PutObject", "/*", "{'StringEquals':{'s3:x-amz-acl':'public-read'}}"),
-        statement("Deny", BOB, "PutObject", "/*", "{'NotIpAddress':{'aws:SourceIp':'127.0.0.0/8'}}"),
+        statement(
+            "Deny", BOB, "PutObject", "/*", "{'StringEquals':{'s3:x-amz-acl':'public-read'}}"),
+        statement(
+            "Deny", BOB, "PutObject", "/*", "{'NotIpAddress':{'aws:SourceIp':'127.0.0.0/8'}}"),
         statement("Deny", BOB, "ListBucket", "", "{'StringLike':{'s3:prefix':'secret/*'}}"));
     var token = createToken(bucket);
 
     var path = startMove(token, "in/", "out/");
 
-    assertThat(awaitMove(path).getJsonObject("left_by_reason")).isEqualTo(JsonObject.of("denied", 4));
+    assertThat(awaitMove(path).getJsonObject("left_by_reason"))
+        .isEqualTo(JsonObject.of("denied", 4));
     assertThat(keys()).filteredOn(key -> key.startsWith("out/")).containsExactly("out/ok");
     assertThat(rest.call("GET", path, null, token).status()).isEqualTo(200);
     assertThat(rest.call("DELETE", path, null, createToken(bucket)).status()).isEqualTo(404);
@@ -748,7 +761,8 @@ class BucketAuthorizationIT {
     awaitMove(path);
 
     put(ann, "secret/a", _ -> {});
-    assertThat(runAgain(path).getJsonObject("left_by_reason")).isEqualTo(JsonObject.of("changed", 1));
+    assertThat(runAgain(path).getJsonObject("left_by_reason"))
+        .isEqualTo(JsonObject.of("changed", 1));
 
     assertThat(rest.call("DELETE", "/api/v1/tokens/" + issued.getString("id"), null).status())
         .isEqualTo(200);

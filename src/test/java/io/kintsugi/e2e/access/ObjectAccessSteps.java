@@ -40,7 +40,8 @@ final class ObjectAccessSteps {
       // An upload takes no tags from its source, and is refused without those that restrict it.
       var tags = server.s3(server.admin(), "GET", source.target("tagging"), "").body();
       var state = AccessServer.element(tags, "Value");
-      var headers = state.isEmpty() ? new String[0] : new String[] {"x-amz-tagging", "state=" + state};
+      var headers =
+          state.isEmpty() ? new String[0] : new String[] {"x-amz-tagging", "state=" + state};
       assertThat(copyAsPart(server, server.admin(), source.path(), target, headers)).isEqualTo(200);
     }
     trial.checkAccessToSameData(server);

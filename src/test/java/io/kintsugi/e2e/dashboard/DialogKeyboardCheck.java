@@ -57,7 +57,8 @@ final class DialogKeyboardCheck {
 
   private void checkDialog(String name, WebElement button) {
     var driver = browser.driver();
-    var menus = button.findElements(By.xpath("parent::*[@role='menu']/preceding-sibling::button[1]"));
+    var menus =
+        button.findElements(By.xpath("parent::*[@role='menu']/preceding-sibling::button[1]"));
     var opener = menus.isEmpty() ? button : menus.getFirst();
     driver.executeScript("arguments[0].focus()", opener);
     if (!menus.isEmpty()) {
@@ -73,7 +74,8 @@ final class DialogKeyboardCheck {
     // Beyond the last control, only the browser's own controls may come before the first.
     press(Keys.TAB);
     checks
-        .assertThat(driver.executeScript("return document.activeElement.matches('body, dialog, dialog *')"))
+        .assertThat(
+            driver.executeScript("return document.activeElement.matches('body, dialog, dialog *')"))
         .as("Tab in %s", name)
         .isEqualTo(true);
 

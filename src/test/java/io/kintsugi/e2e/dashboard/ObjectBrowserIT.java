@@ -183,13 +183,15 @@ class ObjectBrowserIT extends DashboardFixture {
     assertThat(read(PLAIN, "mv/b/note")).isEqualTo("mv/note");
     browser.takeConsoleErrors();
 
-    var started = call(adminToken, "POST", PLAIN + "/moves", json("{'source':'mv/a/','target':'mv/b'}"));
+    var started =
+        call(adminToken, "POST", PLAIN + "/moves", json("{'source':'mv/a/','target':'mv/b'}"));
     var moves = "/api/v1/buckets/{name}/moves";
     openApi.assertConforms("POST", moves, 202, started.json());
     var path = PLAIN + "/moves/" + started.data().getString("id");
     await().until(() -> admin("GET", path, null).getInteger("left") == 1);
     for (var method : List.of("GET", "DELETE")) {
-      openApi.assertConforms(method, moves + "/{id}", 200, call(adminToken, method, path, null).json());
+      openApi.assertConforms(
+          method, moves + "/{id}", 200, call(adminToken, method, path, null).json());
     }
     assertThat(admin("GET", "/api/v1/audit", null).encode()).contains("/plain/mv/a/ to=mv/b/");
   }

@@ -62,7 +62,8 @@ final class CopyWorkload {
     switch (kind) {
       case COPY, RENAME -> objects.copy(store, from, to);
       case COPY_ENCRYPTED -> objects.copyEncrypting(store, from, to);
-      case COPY_IN_PARTS, RENAME_IN_PARTS -> objects.copyInParts(store, from, to, content, () -> {});
+      case COPY_IN_PARTS, RENAME_IN_PARTS ->
+          objects.copyInParts(store, from, to, content, () -> {});
       case COPY_BEGINNING -> objects.copyInParts(store, from, to, content.beginning(), () -> {});
       case COPY_VANISHING_SOURCE -> objects.copyInParts(store, from, to, content, deleteSource);
     }

@@ -12,8 +12,8 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 
-/// A round of [CrashPointsIT] that moves two folders, which are a page each, in a bucket of its own.
-/// The move must finish by itself, count each object once, and report only the real conflict.
+/// A round of [CrashPointsIT] that moves two folders, which are a page each, in a bucket of its
+/// own. The move must finish by itself, count each object once, and report only the real conflict.
 final class MoveCrashWorkload implements CrashRound {
   private static final List<String> MOVED = List.of("a/large", "a/small", "b/large", "b/small");
 
@@ -30,7 +30,8 @@ final class MoveCrashWorkload implements CrashRound {
 
   @Override
   public void prepare(NodeS3Client store) throws Exception {
-    node.rest().put("/api/v1/buckets/" + bucket, "{\"layout\":{\"k\":2,\"m\":1},\"soft_delete\":\"off\"}");
+    node.rest()
+        .put("/api/v1/buckets/" + bucket, "{\"layout\":{\"k\":2,\"m\":1},\"soft_delete\":\"off\"}");
     for (var key : MOVED) {
       var content = new Content(key.hashCode(), List.of(key.endsWith("large") ? 300_000 : 2_000));
       expected.put(store, key, content);
@@ -63,7 +64,8 @@ final class MoveCrashWorkload implements CrashRound {
   @Override
   public void resume(RunningNode restarted) throws Exception {
     var database = new NodeDatabase(restarted.data());
-    var id = database.query("SELECT id FROM object_move WHERE bucket = '" + bucket + "'").getFirst();
+    var id =
+        database.query("SELECT id FROM object_move WHERE bucket = '" + bucket + "'").getFirst();
     var move =
         await("the end of the move")
             .atMost(Duration.ofMinutes(2))

@@ -239,8 +239,8 @@ final class OperationsModel implements AutoCloseable {
     }
   }
 
-  /// Puts, copies, overwrites and deletes a few objects and versions, and changes a credential. Every
-  /// request must succeed, except for three that are meant to fail.
+  /// Puts, copies, overwrites and deletes a few objects and versions, and changes a credential.
+  /// Every request must succeed, except for three that are meant to fail.
   void writeObjects() {
     try (var store = new NodeS3Client(node.s3Url())) {
       for (int i = 0; i < 5; i++) {

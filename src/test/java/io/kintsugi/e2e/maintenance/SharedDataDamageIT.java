@@ -77,7 +77,8 @@ class SharedDataDamageIT {
         assertThat(node.rest().get("/admin/catalog").at("/rebuild/phase").asText())
             .isEqualTo("done"));
     eventually(() -> assertThat(objects.findMismatches(store)).isEmpty());
-    assertThat(node.outputLines()).anyMatch(line -> line.contains("garbage collection has stopped"));
+    assertThat(node.outputLines())
+        .anyMatch(line -> line.contains("garbage collection has stopped"));
     assertThat(database.query("SELECT write_id FROM segment WHERE NOT live")).isEmpty();
   }
 
@@ -90,8 +91,8 @@ class SharedDataDamageIT {
     assertThat(scan.at("/progress/objects_scanned").asInt()).isEqualTo(2);
     assertThat(scan.at("/progress/issues_detected").asInt()).isEqualTo(2);
     assertThatNames(scanPrefix(node, "other/")).containsExactly("other/c");
-    eventually(
-        () -> assertThat(rest.get("/status/health").path("safety").toString()).contains("2 objects"));
+    eventually(() ->
+        assertThat(rest.get("/status/health").path("safety").toString()).contains("2 objects"));
   }
 
   /// The footers keep the first name.

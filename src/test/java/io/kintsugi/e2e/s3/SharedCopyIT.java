@@ -12,12 +12,10 @@ import io.kintsugi.e2e.support.RunningNode;
 import io.kintsugi.metadata.catalog.BucketUsageAudit;
 import io.kintsugi.tool.extract.ExtractRun;
 import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.ByteBuffer;
 import java.security.MessageDigest;
-import java.util.zip.CRC32C;
-import software.amazon.awssdk.services.s3.model.CopyObjectResult;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -27,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -35,6 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.CompletedPart;
+import software.amazon.awssdk.services.s3.model.CopyObjectResult;
 import software.amazon.awssdk.services.s3.model.ObjectAttributes;
 import software.amazon.awssdk.utils.Md5Utils;
 
@@ -74,7 +74,8 @@ class SharedCopyIT {
         s3().createBucket(b -> b.bucket(bucket.name));
         renamesWithoutWriting(bucket);
         if (open.isEmpty()) {
-          await("three names that take the space of one").until(() -> storedBytes(node) == SIZE);
+          await("three shared names and one written copy")
+              .until(() -> storedBytes(node) == 2L * SIZE);
         }
         writesPartsThatAreNoWholeSource(bucket);
         open.add(leavesUploadWithDeletedSource(bucket));
@@ -171,13 +172,13 @@ class SharedCopyIT {
     var key = Base64.getEncoder().encodeToString(secret);
     var md5 = Md5Utils.md5AsBase64(secret);
     s3().putObject(
-        b ->
-            b.bucket("plain")
-                .key("a")
-                .sseCustomerAlgorithm("AES256")
-                .sseCustomerKey(key)
-                .sseCustomerKeyMD5(md5),
-        RequestBody.fromBytes(BODY));
+            b ->
+                b.bucket("plain")
+                    .key("a")
+                    .sseCustomerAlgorithm("AES256")
+                    .sseCustomerKey(key)
+                    .sseCustomerKeyMD5(md5),
+            RequestBody.fromBytes(BODY));
     var written = segments();
     s3().copyObject(b ->
         b.sourceBucket("plain")
@@ -218,7 +219,12 @@ class SharedCopyIT {
   }
 
   private static long storedBytes(RunningNode node) throws Exception {
-    return node.rest().get("/api/v1/pool/capacity").path("layouts").path(0).path("stored_bytes").asLong();
+    return node.rest()
+        .get("/api/v1/pool/capacity")
+        .path("layouts")
+        .path(0)
+        .path("stored_bytes")
+        .asLong();
   }
 
   private List<String> query(String sql) throws Exception {
@@ -250,8 +256,8 @@ class SharedCopyIT {
 
     void put(String key) {
       s3().putObject(
-          b -> b.bucket(name).key(key).serverSideEncryption(encryption),
-          RequestBody.fromBytes(BODY));
+              b -> b.bucket(name).key(key).serverSideEncryption(encryption),
+              RequestBody.fromBytes(BODY));
     }
 
     void delete(String key) {
@@ -278,7 +284,7 @@ class SharedCopyIT {
       assertThat(last.response().checksumCRC32()).isNotNull();
       var attributes =
           s3().getObjectAttributes(
-              b -> b.bucket(name).key(key).objectAttributes(ObjectAttributes.OBJECT_PARTS));
+                  b -> b.bucket(name).key(key).objectAttributes(ObjectAttributes.OBJECT_PARTS));
       assertThat(attributes.objectParts().parts())
           .extracting(part -> part.size().intValue())
           .containsExactly(SPLIT, SIZE - SPLIT);
@@ -329,13 +335,13 @@ class SharedCopyIT {
         var bytes = NodeS3Client.randomBytes(3, size);
         var part =
             s3().uploadPart(
-                b ->
-                    b.bucket(name)
-                        .key(key)
-                        .uploadId(id)
-                        .partNumber(parts.size() + 1)
-                        .checksumAlgorithm("CRC32"),
-                RequestBody.fromBytes(bytes));
+                    b ->
+                        b.bucket(name)
+                            .key(key)
+                            .uploadId(id)
+                            .partNumber(parts.size() + 1)
+                            .checksumAlgorithm("CRC32"),
+                    RequestBody.fromBytes(bytes));
         return add(bytes, part.eTag(), part.checksumCRC32());
       }
 
@@ -352,7 +358,7 @@ class SharedCopyIT {
             .hasSameSizeAs(parts);
         var completed =
             s3().completeMultipartUpload(
-                b -> b.bucket(name).key(key).uploadId(id).multipartUpload(u -> u.parts(parts)));
+                    b -> b.bucket(name).key(key).uploadId(id).multipartUpload(u -> u.parts(parts)));
         var digests = new StringBuilder();
         parts.forEach(part -> digests.append(part.eTag().replace("\"", "")));
         assertThat(completed.eTag())

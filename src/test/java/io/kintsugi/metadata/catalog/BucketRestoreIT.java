@@ -442,11 +442,16 @@ class BucketRestoreIT {
     catalog.sql("UPDATE bucket SET quota_objects = 1 WHERE name = 'soft-versioned-full'");
     var original = catalog.put(session, bucket, "key").versionId();
     var good = now();
-    var deletion = new DeleteObjects(bucket, List.of(new DeleteKey("key", null, WritePrecondition.NONE)));
-    var marker = catalog.call(CatalogContract.DELETE_OBJECTS, deletion).keys().getFirst().markerId();
+    var deletion =
+        new DeleteObjects(bucket, List.of(new DeleteKey("key", null, WritePrecondition.NONE)));
+    var marker =
+        catalog.call(CatalogContract.DELETE_OBJECTS, deletion).keys().getFirst().markerId();
     run(to(good));
 
-    var ids = Stream.of(original, marker).map(id -> new DeleteKey("key", id, WritePrecondition.NONE)).toList();
+    var ids =
+        Stream.of(original, marker)
+            .map(id -> new DeleteKey("key", id, WritePrecondition.NONE))
+            .toList();
     catalog.call(CatalogContract.DELETE_OBJECTS, new DeleteObjects(bucket, ids));
 
     var usage = catalog.call(CatalogContract.GET_BUCKET, new GetBucket(bucket)).usage();

@@ -351,8 +351,7 @@ class CatalogDamageIT {
       catalog.sql("UPDATE segment SET live = false, deleted_at = now() - interval '1 day'");
       long epoch = catalog.call(ACQUIRE_LEASE, new AcquireLease(GC_LEASE, "me")).epoch();
       var retire = new RetireSegments(epoch, 10, false);
-      await()
-          .untilAsserted(() -> assertDamaged(catalog.expectFailure(RETIRE_SEGMENTS, retire)));
+      await().untilAsserted(() -> assertDamaged(catalog.expectFailure(RETIRE_SEGMENTS, retire)));
       assertFenced(catalog, "a reference count is too low");
       assertThat(catalog.sql("SELECT count(*) FROM garbage_shard")).isZero();
 
@@ -405,7 +404,8 @@ class CatalogDamageIT {
     var copy = new ClientCopy(id, source.info(), WritePrecondition.NONE);
     var version = new SharedVersion("key", source.versionId(), null, copy);
     catalog.call(
-        CatalogRetainedContract.SHARE_VERSIONS, new ShareVersions("files", List.of(version), false));
+        CatalogRetainedContract.SHARE_VERSIONS,
+        new ShareVersions("files", List.of(version), false));
   }
 
   private static void copyToPart(CatalogFixture catalog) {

@@ -167,7 +167,7 @@ final class JournalGenerator {
               List.of(segment(write)),
               new PartChecksum(
                   new StoredChecksum("CRC64NVME", write.partChecksum()), write.sizeBytes()),
-                  null);
+              null);
       case UPLOAD_COMPLETED ->
           new UploadCompleted(
               write.bucket,

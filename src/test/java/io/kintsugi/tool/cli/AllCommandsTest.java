@@ -55,7 +55,8 @@ class AllCommandsTest {
 
   /// Operations that serve data, probes, browsers or scrapers instead of administrators, the bucket
   /// settings that any S3 client can change, and the heal backlog, which `tasks` obtains as part of
-  /// the task list. The stub has no running restore or move, which the commands would poll or cancel.
+  /// the task list. The stub has no running restore or move, which the commands would poll or
+  /// cancel.
   private static final Pattern NOT_ADMINISTRATION =
       Pattern.compile(
           "/docs.*|/openapi.json|/livez|/readyz|/metrics|/api/v1/blocks.*|.*/content"

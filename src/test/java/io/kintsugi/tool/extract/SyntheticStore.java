@@ -119,8 +119,7 @@ final class SyntheticStore {
     journal(
         ChangeKind.VERSION_SHARED,
         new ObjectChanges.VersionShared(
-            bucket, source.key(), id, source.versionId(), source.info(), true, List.of(),
-            null));
+            bucket, source.key(), id, source.versionId(), source.info(), true, List.of(), null));
   }
 
   /// Writes a snapshot of the current sequence number.

@@ -214,13 +214,14 @@ public final class TokenAuthenticator {
         });
   }
 
-  /// Returns a secret by which a background task finds the caller's rights later. It is a share link
-  /// to no object, so it gives nothing by itself, and ends with the caller's credential.
+  /// Returns a secret by which a background task finds the caller's rights later. It is a share
+  /// link to no object, so it gives nothing by itself, and ends with the caller's credential.
   public Future<String> delegate(HttpServerRequest request, Principal caller, String bucket) {
     // An identity provider does not report that it has disabled someone.
     boolean external = caller.user().startsWith(Principal.EXTERNAL_NAME_PREFIX);
     var expires = env.clock().instant().plus(external ? Duration.ofHours(12) : Duration.ofDays(30));
-    return issueShareLink(request, caller, new SharedObject(bucket, "", null, "none", null, expires))
+    return issueShareLink(
+            request, caller, new SharedObject(bucket, "", null, "none", null, expires))
         .map(ShareLink::secret);
   }
 

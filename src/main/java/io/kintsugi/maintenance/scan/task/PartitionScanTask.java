@@ -440,7 +440,8 @@ final class PartitionScanTask implements ScanTask {
             .toList();
     return context
         .listIssues(selected)
-        .map(found -> toOutcome(selected, Stream.concat(found.stream(), orphans.stream()).toList()));
+        .map(
+            found -> toOutcome(selected, Stream.concat(found.stream(), orphans.stream()).toList()));
   }
 
   private Outcome toOutcome(List<SegmentAssessment> assessments, List<Issue> issues) {

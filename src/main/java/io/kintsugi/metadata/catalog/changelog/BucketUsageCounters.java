@@ -65,7 +65,8 @@ public final class BucketUsageCounters {
 
   /// Subtracts the versions `$1` and adds `$2` to `$14`. Returns the buckets with a quota that
   /// changed. The subqueries of [#QUOTAS] do not see the update, so they yield the previous usage.
-  /// The growth omits that a deleted version is no longer covered, which must not fail its deletion.
+  /// The growth omits that a deleted version is no longer covered, which must not fail its
+  /// deletion.
   private static final String APPLY =
       """
       WITH delta AS (
@@ -162,7 +163,8 @@ public final class BucketUsageCounters {
       return Future.succeededFuture();
     }
     var params =
-        new UnnestParameters(INT, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG);
+        new UnnestParameters(
+            INT, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG);
     deltas.forEach((id, d) ->
         params.add(
             id,

@@ -46,8 +46,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Stores moves and commits their pages.
 ///
-/// A page locks the move's row, and advances it in the transaction that renames the objects. After a
-/// crash, a page has therefore either happened and is counted, or has left no trace.
+/// A page locks the move's row, and advances it in the transaction that renames the objects. After
+/// a crash, a page has therefore either happened and is counted, or has left no trace.
 public record ObjectMoveRepository(Database db, RuntimeEnvironment env, RetentionCap lockCap) {
   private static final int MAX_RUNNING_PER_USER = 10;
   private static final int MAX_LISTED_LEFT = 100;
@@ -161,11 +161,14 @@ public record ObjectMoveRepository(Database db, RuntimeEnvironment env, Retentio
           throw MoveScope.namesFolder(entry)
               ? KintsugiException.notFound("The folder " + entry + " does not exist.")
               : KintsugiException.notFound(
-                  "The object " + entry + " does not exist. The name of a folder ends with a slash.");
+                  "The object "
+                      + entry
+                      + " does not exist. The name of a folder ends with a slash.");
         });
   }
 
-  private Future<Move> insert(SqlConnection tx, NewMove request, LockedBucket bucket, long running) {
+  private Future<Move> insert(
+      SqlConnection tx, NewMove request, LockedBucket bucket, long running) {
     if (running >= MAX_RUNNING_PER_USER) {
       throw KintsugiException.conflict(
           "You have " + running + " moves running. Wait for one to finish.");
@@ -234,8 +237,8 @@ public record ObjectMoveRepository(Database db, RuntimeEnvironment env, Retentio
     var name = page.id().bucket();
     return ObjectRowMapper.lockBucket(tx, name)
         .map(buckets -> requireWritable(name, requireSameBucket(task, buckets.get(name))))
-        .compose(_ ->
-            new MoveTransaction(env, lockCap, authorized, task.getLong("started_seq")).run(tx))
+        .compose(
+            _ -> new MoveTransaction(env, lockCap, authorized, task.getLong("started_seq")).run(tx))
         .compose(left -> advance(tx, task, page, left))
         .onSuccess(_ -> CrashPoint.MOVE_PAGE_COMMITTING.hit())
         .map(rows -> toMove(requireRow(rows)));
@@ -270,7 +273,15 @@ public record ObjectMoveRepository(Database db, RuntimeEnvironment env, Retentio
       state = counts.isEmpty() ? MoveState.DONE : MoveState.INCOMPLETE;
     }
     return Database.run(
-        tx, ADVANCE, page.id().id(), next.entry(), next.after(), moved, counts, listed, state.label());
+        tx,
+        ADVANCE,
+        page.id().id(),
+        next.entry(),
+        next.after(),
+        moved,
+        counts,
+        listed,
+        state.label());
   }
 
   private static Row requireRow(RowSet<Row> rows) {

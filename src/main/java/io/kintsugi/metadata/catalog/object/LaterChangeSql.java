@@ -4,8 +4,8 @@ package io.kintsugi.metadata.catalog.object;
 public final class LaterChangeSql {
   /// Checks whether bucket `$1` was created or key `$2` was changed after `$3`. Restriping a
   /// segment does not count as a change. Nor does a time in the future: it dates from when the
-  /// clock was ahead, unless `$3` is in the future too, because the clock is now behind. Nor
-  /// does the end of shared data, which the delete of another key may have caused.
+  /// clock was ahead, unless `$3` is in the future too, because the clock is now behind. Nor does
+  /// the end of shared data, which the delete of another key may have caused.
   ///
   /// @param deleted the condition that selects the deleted versions of the key
   public static String of(String deleted) {

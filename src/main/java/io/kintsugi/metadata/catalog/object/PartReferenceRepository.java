@@ -98,42 +98,44 @@ public final class PartReferenceRepository {
     MultipartUploadRepository.requirePart(request.number(), request.etag());
     var target = request.upload();
     var uploadId = MultipartUploadRepository.parseId(target.uploadId());
-    return db.<Logged<Part>>inTransaction(tx -> {
-          var bucket =
-              ObjectRowMapper.lockWritableBucket(tx, target.bucket(), /* byReplication= */ false);
-          var uploads =
-              Database.run(
-                  tx,
-                  MultipartUploadRepository.FIND + " FOR SHARE OF u",
-                  uploadId,
-                  target.bucket(),
-                  target.key());
-          var head =
-              ObjectRowMapper.lockHeads(
-                  tx, Stream.of(new BucketKey(target.bucket(), request.sourceKey())));
-          var repeated = Database.run(tx, FIND_REPEATED, SqlIds.uuid(request.partId()));
-          var sources =
-              Database.run(
-                  tx,
-                  FIND_SOURCE,
-                  SqlIds.uuid(request.sourceId()),
-                  target.bucket(),
-                  request.sourceKey());
-          return Future.all(bucket, uploads, head, repeated, sources)
-              .compose(_ -> {
-                var upload =
-                    MultipartUploadRepository.requireOpen(uploads.result(), target.uploadId());
-                for (var row : repeated.result()) {
-                  var part = MultipartUploadRepository.toPart(row);
-                  return Future.succeededFuture(Logged.withoutChange(part));
-                }
-                var source =
-                    sources.result().stream()
-                        .findAny()
-                        .orElseThrow(PartReferenceRepository::sourceGone);
-                return write(tx, toChange(request, source), upload);
-              });
-        })
+    return db.<Logged<Part>>inTransaction(
+            tx -> {
+              var bucket =
+                  ObjectRowMapper.lockWritableBucket(
+                      tx, target.bucket(), /* byReplication= */ false);
+              var uploads =
+                  Database.run(
+                      tx,
+                      MultipartUploadRepository.FIND + " FOR SHARE OF u",
+                      uploadId,
+                      target.bucket(),
+                      target.key());
+              var head =
+                  ObjectRowMapper.lockHeads(
+                      tx, Stream.of(new BucketKey(target.bucket(), request.sourceKey())));
+              var repeated = Database.run(tx, FIND_REPEATED, SqlIds.uuid(request.partId()));
+              var sources =
+                  Database.run(
+                      tx,
+                      FIND_SOURCE,
+                      SqlIds.uuid(request.sourceId()),
+                      target.bucket(),
+                      request.sourceKey());
+              return Future.all(bucket, uploads, head, repeated, sources)
+                  .compose(_ -> {
+                    var upload =
+                        MultipartUploadRepository.requireOpen(uploads.result(), target.uploadId());
+                    for (var row : repeated.result()) {
+                      var part = MultipartUploadRepository.toPart(row);
+                      return Future.succeededFuture(Logged.withoutChange(part));
+                    }
+                    var source =
+                        sources.result().stream()
+                            .findAny()
+                            .orElseThrow(PartReferenceRepository::sourceGone);
+                    return write(tx, toChange(request, source), upload);
+                  });
+            })
         .onSuccess(_ -> CrashPoint.REFERENCE_COMMITTED.hit());
   }
 

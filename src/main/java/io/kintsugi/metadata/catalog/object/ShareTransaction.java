@@ -252,7 +252,8 @@ public final class ShareTransaction {
     }
     var info = given == null ? stored : given;
     var headers = new HashMap<>(info.headers());
-    headers.compute(KEY_HEADER, (_, offered) -> SharedDataKeys.wrapFor(request.bucket(), key, source, offered));
+    headers.compute(
+        KEY_HEADER, (_, offered) -> SharedDataKeys.wrapFor(request.bucket(), key, source, offered));
     return new ObjectInfo(
         stored.sizeBytes(),
         stored.etag(),
@@ -292,8 +293,8 @@ public final class ShareTransaction {
           return ObjectDeleter.write(tx, bucket, plan, CrashPoint.SHARE_COMMITTING);
         })
         .compose(seq -> SharedCompletion.assignLayouts(tx, layouts).map(seq))
-        .compose(seq ->
-            ObjectRowMapper.supersede(tx, plan.supersededNewVersions(), List.of()).map(seq));
+        .compose(
+            seq -> ObjectRowMapper.supersede(tx, plan.supersededNewVersions(), List.of()).map(seq));
   }
 
   /// Returns what the bucket's usage loses, because live versions now count the same data.

@@ -231,7 +231,8 @@ final class BucketHistoryQuery {
     int id = bucket.getInteger("bucket_id");
     Database.preferIndexOrder(tx);
     if (page.retained()) {
-      return Database.runInIndexOrder(tx, RETAINED, id, startedSeq, key, below, page.max(), page.prefix())
+      return Database.runInIndexOrder(
+              tx, RETAINED, id, startedSeq, key, below, page.max(), page.prefix())
           .map(BucketHistoryQuery::toPage);
     }
     var found =

@@ -277,14 +277,12 @@ final class RetainedVersionWalk {
 
   private boolean comesBack(Row row) {
     var state = pastStateOf(row);
-    return revives
-        && (state == PastState.CURRENT || (versioned && state == PastState.NONCURRENT));
+    return revives && (state == PastState.CURRENT || (versioned && state == PastState.NONCURRENT));
   }
 
   private void countIfLeftBehind(Row row) {
     var state = pastStateOf(row);
-    boolean restored =
-        state == PastState.CURRENT || state == PastState.COPIED || comesBack(row);
+    boolean restored = state == PastState.CURRENT || state == PastState.COPIED || comesBack(row);
     if (!restored && state != PastState.UNSELECTED && !row.getBoolean("marker")) {
       increment(
           state == PastState.ABSENT_OBJECT

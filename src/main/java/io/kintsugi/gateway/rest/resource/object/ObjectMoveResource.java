@@ -74,7 +74,8 @@ public final class ObjectMoveResource {
             : access.authorize(access.action(S3Action.GET_OBJECT, scope.source(), null));
     return readable
         .compose(_ -> authenticator.delegate(request.http(), principal, bucket))
-        .map(secret -> new MoveCaller(principal.user(), principal.credentialId(), secret, connection))
+        .map(secret ->
+            new MoveCaller(principal.user(), principal.credentialId(), secret, connection))
         .compose(caller ->
             env.bus().request(ObjectMoveContract.START_MOVE, new NewMove(bucket, scope, caller)))
         .recover(cause ->
@@ -88,7 +89,8 @@ public final class ObjectMoveResource {
 
   private Future<RestResponse> cancel(RestRequest request) {
     return find(request)
-        .compose(move -> env.bus().request(ObjectMoveContract.END_MOVE, new EndMove(move.id(), null)))
+        .compose(
+            move -> env.bus().request(ObjectMoveContract.END_MOVE, new EndMove(move.id(), null)))
         .compose(move -> record(request, "cancelMove", move))
         .map(move -> RestResponse.data(toJson(move)));
   }

@@ -235,7 +235,10 @@ public final class UploadResource {
                 null))
         .compose(
             new UploadCompletion(
-                    env, httpRequest.caller(), _ -> {}, () -> !httpRequest.http().response().closed())
+                    env,
+                    httpRequest.caller(),
+                    _ -> {},
+                    () -> !httpRequest.http().response().closed())
                 ::complete)
         .compose(committed ->
             forTrees

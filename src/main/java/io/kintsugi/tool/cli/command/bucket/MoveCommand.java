@@ -66,7 +66,8 @@ final class MoveCommand extends Subcommand implements Callable<Integer> {
         new ObjectName(started.path("bucket").asText(), started.path("source").asText()),
         new ObjectName(started.path("bucket").asText(), started.path("target").asText()));
     if (started.path("versioned").asBoolean()) {
-      out.println("The bucket keeps versions: they stay under the old names, behind delete markers.");
+      out.println(
+          "The bucket keeps versions: they stay under the old names, behind delete markers.");
     }
     var move = started;
     for (int poll = 1; move.path("state").asText().equals("running"); poll++) {
