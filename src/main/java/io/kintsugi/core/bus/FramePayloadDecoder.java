@@ -55,7 +55,7 @@ final class FramePayloadDecoder extends ChannelInboundHandlerAdapter {
               message.getLong(message.limit() - Long.BYTES), payload.toBuffer());
           payload = null;
         }
-        context.fireChannelRead(Unpooled.wrappedBuffer(message.array()));
+        context.fireChannelRead(Unpooled.wrappedBuffer(message.flip()));
       }
     }
   }
