@@ -790,10 +790,10 @@ class CatalogRebuildIT {
       rebuilt.call(IMPORT_VERSION, importRequest(source, startedAt));
       rebuilt.call(FINISH_REBUILD, new FinishRebuild());
 
-      var live = "SELECT count(*) FROM segment WHERE live AND owner_id = '%s'";
-      assertThat(rebuilt.sql(live.formatted(source.versionId()))).isOne();
-      var current = "SELECT count(*) FROM object WHERE version_id = '%s'";
-      assertThat(rebuilt.sql(current.formatted(overwrite.versionId()))).isOne();
+      var live = "SELECT count(*) FROM segment WHERE live AND owner_id = '";
+      assertThat(rebuilt.sql(live + source.versionId() + "'")).isOne();
+      var current = "SELECT count(*) FROM object WHERE version_id = '";
+      assertThat(rebuilt.sql(current + overwrite.versionId() + "'")).isOne();
       assertThat(BucketUsageAudit.countMismatches(rebuilt)).isZero();
     }
   }
