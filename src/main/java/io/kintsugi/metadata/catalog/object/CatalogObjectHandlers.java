@@ -145,7 +145,7 @@ public final class CatalogObjectHandlers {
     dispatcher.handle(
         CatalogRetainedContract.SHARE_VERSIONS,
         JOURNAL_SYNC,
-        dispatcher.metadataRate().byBucket(ShareVersions::bucket, new CopyBatcher(share)::share));
+        dispatcher.metadataRate().byBucket(ShareVersions::bucket, share));
     var listing = new ObjectListQuery(databases.general());
     dispatcher.handle(CatalogContract.LIST_OBJECTS, CHECK_FENCE, listing::list);
     var versions = new VersionListQuery(databases.general());
