@@ -19,6 +19,7 @@ import io.kintsugi.contract.tree.CatalogTreeContract.LoadTrees;
 import io.kintsugi.contract.tree.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract.FindTreeObjects;
+import io.kintsugi.contract.tree.CatalogTreeObjectContract.TreeObjects;
 import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract;
 import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract.ListUnfencedRemovals;
 import io.kintsugi.contract.tree.CatalogUnfencedRemovalContract.UnfencedRemoval;
@@ -341,6 +342,25 @@ class CatalogWriteIntentIT {
           .map(object -> object.info().etag())
           .containsExactly("etag-k" + n);
     }
+  }
+
+  @Test
+  void pageFindsRowsAtItsFirstAndLastKey() {
+    writeAndFind(100);
+    catalog.call(CatalogWriteIntentContract.OPEN_WRITE_INTENT, write(1, "k299"));
+
+    var all = findPage(100, 299);
+    assertThat(all.objects()).map(object -> object.key()).contains("k100");
+    assertThat(all.records()).map(record -> record.path()).containsExactly("a/k100");
+    assertThat(all.intents()).map(intent -> intent.key()).containsExactly("k299");
+    assertThat(findPage(101, 298)).isEqualTo(new TreeObjects(List.of(), List.of(), List.of()));
+  }
+
+  private TreeObjects findPage(int first, int last) {
+    var keys = IntStream.rangeClosed(first, last).mapToObj(n -> "k" + n).toList();
+    var files = keys.stream().map(key -> new FileName("nas", "a/" + key)).toList();
+    return catalog.call(
+        CatalogTreeObjectContract.FIND_TREE_OBJECTS, new FindTreeObjects("b-1", keys, files));
   }
 
   @Test

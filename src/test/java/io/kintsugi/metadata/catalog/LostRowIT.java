@@ -55,6 +55,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.bus.RpcMethod;
 import java.sql.SQLException;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -305,6 +306,11 @@ class LostRowIT {
     assertDamaged(
         CatalogTreeObjectContract.FIND_TREE_OBJECTS,
         new CatalogTreeObjectContract.FindTreeObjects("t", List.of("a.txt"), lost.files()));
+    var page = Stream.iterate("a.txt", key -> key + "x").limit(200).toList();
+    assertDamaged(
+        CatalogTreeObjectContract.FIND_TREE_OBJECTS,
+        new CatalogTreeObjectContract.FindTreeObjects(
+            "t", page, page.stream().map(key -> new FileName("nas", key)).toList()));
   }
 
   @Test

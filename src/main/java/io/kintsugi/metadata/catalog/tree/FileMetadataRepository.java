@@ -70,25 +70,9 @@ public final class FileMetadataRepository {
       """
           + COLUMNS;
 
-  /// Joins a file `u` with its record `f`. The lateral subquery forces an index lookup per file,
-  /// even in a plan for an empty table.
-  static final String JOIN_RECORD =
-      """
-      LEFT JOIN LATERAL (SELECT * FROM tree_file
-        WHERE origin_id = u.origin_id AND path = u.path OFFSET 0) f ON true
-      """;
-
-  /// Whether [#JOIN_RECORD] has found a record. It raises an error if the record was lost.
-  static final String HAS_RECORD =
-      """
-      CASE WHEN (f.origin_id, f.path) = (u.origin_id, u.path) THEN true
-        ELSE (SELECT report_lost_row('tree_file') FROM expected_file e
-          WHERE e.origin_id = u.origin_id AND e.path = u.path) END
-      """;
-
   private static final String FIND =
       "SELECT %s FROM unnest($1::text[], $2::text[]) AS u(origin_id, path) %s WHERE %s"
-          .formatted(COLUMNS, JOIN_RECORD, HAS_RECORD);
+          .formatted(COLUMNS, joinRecord("true"), hasRecord("true"));
 
   private final Database db;
   private final Database lookups;
@@ -102,6 +86,30 @@ public final class FileMetadataRepository {
             databases,
             (pool, _, requests) ->
                 readRecords(pool, requests.stream().flatMap(List::stream).toList()));
+  }
+
+  /// Joins a file `u` with its record `f`. The lateral subquery forces an index lookup per file,
+  /// even in a plan for an empty table.
+  ///
+  /// @param possible an SQL condition without which no file has a record
+  static String joinRecord(String possible) {
+    return """
+    LEFT JOIN LATERAL (SELECT * FROM tree_file
+      WHERE origin_id = u.origin_id AND path = u.path AND %s OFFSET 0) f ON true
+    """
+        .formatted(possible);
+  }
+
+  /// Whether [#joinRecord] has found a record. It raises an error if the record was lost.
+  ///
+  /// @param expected an SQL condition without which no file is expected to have one
+  static String hasRecord(String expected) {
+    return """
+    CASE WHEN (f.origin_id, f.path) = (u.origin_id, u.path) THEN true
+      WHEN %s THEN (SELECT report_lost_row('tree_file') FROM expected_file e
+        WHERE e.origin_id = u.origin_id AND e.path = u.path) END
+    """
+        .formatted(expected);
   }
 
   public Future<FileRecords> find(FindFileRecords request) {

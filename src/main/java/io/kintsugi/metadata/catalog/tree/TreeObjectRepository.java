@@ -1,6 +1,10 @@
 package io.kintsugi.metadata.catalog.tree;
 
+import static java.util.Collections.max;
+import static java.util.Collections.min;
+
 import io.kintsugi.common.journal.StoredTreeMapper;
+import io.kintsugi.common.key.Utf8Order;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.tree.CatalogTreeContract.FileName;
@@ -28,6 +32,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /// Stores and journals the S3 metadata of keys in trees.
@@ -38,23 +43,34 @@ public final class TreeObjectRepository {
   /// lateral subqueries force an index lookup per key, even in a plan for an empty table.
   ///
   /// The keys and the files of a row are unrelated, and the shorter list is padded with nulls.
-  private static final String FIND =
+  private static final String FIND_TEMPLATE =
       """
       SELECT w.*, u.wanted, o.stored, %s
       FROM unnest($2::text[], $3::text[], $4::text[]) AS u(wanted, origin_id, path)
       LEFT JOIN LATERAL (SELECT body::text AS stored FROM tree_object
-        WHERE tree = $1 AND key = u.wanted OFFSET 0) o ON true
+        WHERE tree = $1 AND key = u.wanted AND %s OFFSET 0) o ON true
       LEFT JOIN LATERAL (SELECT %s, CASE WHEN open THEN pending_replicas ->> 'object' END AS pending
         FROM tree_write_intent
-        WHERE tree = $1 AND key = u.wanted OFFSET 0) w ON true
+        WHERE tree = $1 AND key = u.wanted AND %s OFFSET 0) w ON true
       %s
       WHERE CASE WHEN %s THEN true ELSE o.stored IS NOT NULL OR w.intent_id IS NOT NULL END
-      """
-          .formatted(
-              FileMetadataRepository.COLUMNS,
-              WriteIntentRepository.COLUMNS,
-              FileMetadataRepository.JOIN_RECORD,
-              FileMetadataRepository.HAS_RECORD);
+      """;
+
+  private static final String FIND = toFindStatement(_ -> "true", _ -> "true");
+
+  /// For the many keys of a listing, which are close together. A table is searched for each of them
+  /// only if it has a row between the first and the last, `$5` to `$6` or `($7, $8)` to `($9, $10)`.
+  private static final String FIND_PAGE =
+      toFindStatement(
+          "(SELECT true FROM %s WHERE tree = $1 AND key BETWEEN $5 AND $6 ORDER BY key LIMIT 1)"
+              ::formatted,
+          """
+          (SELECT true FROM %s WHERE (origin_id, path) >= ($7, $8) AND (origin_id, path) <= ($9, $10)
+            ORDER BY origin_id, path LIMIT 1)
+          """
+              ::formatted);
+
+  private static final int MIN_PAGE_KEYS = 100;
 
   /// The rows of [#FIND] by key, and the records among them.
   private record Found(Map<String, Row> keys, Map<FileName, FileRecord> records) {}
@@ -65,6 +81,17 @@ public final class TreeObjectRepository {
   TreeObjectRepository(CatalogDatabases databases) {
     db = databases.general().withGenericPlans();
     keyLookup = new BatchedLookup<>(databases, TreeObjectRepository::readKeys);
+  }
+
+  /// The arguments return the condition under which a table of keys or of files is searched.
+  private static String toFindStatement(UnaryOperator<String> hasKeys, UnaryOperator<String> hasFiles) {
+    return FIND_TEMPLATE.formatted(
+        FileMetadataRepository.COLUMNS,
+        hasKeys.apply("tree_object"),
+        WriteIntentRepository.COLUMNS,
+        hasKeys.apply("tree_write_intent"),
+        FileMetadataRepository.joinRecord(hasFiles.apply("tree_file")),
+        FileMetadataRepository.hasRecord(hasFiles.apply("expected_file")));
   }
 
   public Future<TreeObjects> find(FindTreeObjects request) {
@@ -102,12 +129,18 @@ public final class TreeObjectRepository {
         paths.add(file.path());
       }
     }
-    return db.query(
-            FIND,
-            tree,
-            keys.toArray(String[]::new),
-            originIds.toArray(String[]::new),
-            paths.toArray(String[]::new))
+    var values = new ArrayList<Object>(List.of(tree));
+    for (var column : List.of(keys, originIds, paths)) {
+      values.add(column.toArray(String[]::new));
+    }
+    boolean isPage = requests.size() == 1 && keys.size() >= MIN_PAGE_KEYS && !paths.isEmpty();
+    if (isPage) {
+      var order = Utf8Order.COMPARATOR;
+      values.addAll(List.of(min(keys, order), max(keys, order)));
+      values.addAll(List.of(min(originIds, order), min(paths, order)));
+      values.addAll(List.of(max(originIds, order), max(paths, order)));
+    }
+    return db.query(isPage ? FIND_PAGE : FIND, values.toArray())
         .map(rows -> {
           var found = new Found(new HashMap<>(), new HashMap<>());
           int recordColumn = rows.columnsNames().indexOf("origin_id");
