@@ -161,6 +161,7 @@ class ArchitectureTest {
           "PoolTopology.FLAT",
           "RestRequestPipeline.BADLY_ENCODED",
           "S3RequestMetrics.BUCKETS",
+          "SampleStore.KEY",
           "SftpConnectionFactory.PASSWORD_SENT",
           "SftpDriver.CREATE_NEW",
           "SftpHostKeyCheck.ATTRIBUTE",

@@ -25,7 +25,6 @@ import org.slf4j.LoggerFactory;
 // The native calls are safe only because the descriptors match OpenSSL's signatures.
 @SuppressWarnings("restricted")
 final class LibcryptoGmac extends Gmac {
-  private static final Logger LOG = LoggerFactory.getLogger(LibcryptoGmac.class);
   private static final int EVP_CTRL_GCM_GET_TAG = 0x10;
 
   /// Otherwise the library frees its state when the process exits, while threads still use it.
@@ -58,11 +57,16 @@ final class LibcryptoGmac extends Gmac {
       if (Arrays.equals(hashSample(new LibcryptoGmac()), hashSample(new JdkGmac()))) {
         return true;
       }
-      LOG.warn("Not using libcrypto, because it failed its self-test");
+      logger().warn("Not using libcrypto, because it failed its self-test");
     } catch (IllegalStateException e) {
-      LOG.debug("Cannot use libcrypto", e);
+      logger().debug("Cannot use libcrypto", e);
     }
     return false;
+  }
+
+  /// Not a field, because `kintsugi extract` would then set up logging for nothing.
+  private static Logger logger() {
+    return LoggerFactory.getLogger(LibcryptoGmac.class);
   }
 
   private static byte[] hashSample(Gmac gmac) {

@@ -3,6 +3,8 @@ package io.kintsugi.tool.extract;
 import org.jspecify.annotations.Nullable;
 
 /// Receives the progress and the findings of an extraction. All texts may contain untrusted names.
+///
+/// Progress and warnings may come from several threads at a time.
 public interface ExtractListener {
   /// Why an object was not restored.
   enum Reason {

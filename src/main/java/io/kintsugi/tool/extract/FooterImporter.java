@@ -17,6 +17,7 @@ import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /// Attaches the shards on the disks to the [StoreIndex], and adds the versions that only their
@@ -26,6 +27,8 @@ import org.jspecify.annotations.Nullable;
 /// catalog rebuild. Otherwise deletes and completions may be missing too, so no version replaces
 /// another, and the parts of an upload are assumed to form an object.
 final class FooterImporter {
+  private static final String PHASE = "Finding shards";
+
   /// Bounds the space for shards that no footer or journal entry describes yet.
   private static final int MAX_UNDESCRIBED_PER_ORIGIN = 50_000;
 
@@ -41,7 +44,8 @@ final class FooterImporter {
   private final VersionDecoder decoder;
   private final ExtractListener listener;
   private final SpillingMap map;
-  private int undescribedOnOrigin;
+  private final int[] undescribedByOrigin;
+  private int scannedOrigins;
   private long undescribedWrites;
 
   /// A version that footers describe.
@@ -70,6 +74,7 @@ final class FooterImporter {
     this.index = index;
     this.decoder = decoder;
     this.listener = listener;
+    undescribedByOrigin = new int[origins.origins().size()];
   }
 
   /// Reports the selected objects that may have been stored but cannot be put together.
@@ -105,20 +110,24 @@ final class FooterImporter {
   }
 
   private void scanOrigins() {
-    int count = origins.origins().size();
-    for (int number = 0; number < count; number++) {
-      listener.onProgress("Finding shards", (double) number / count, "");
-      undescribedOnOrigin = 0;
-      new ShardScanner(origins, number, listener, this::onShard).scan();
-    }
-    listener.onProgress("Finding shards", 1, "");
+    listener.onProgress(PHASE, 0, "");
+    IntStream.range(0, origins.origins().size())
+        .parallel()
+        .forEach(number -> {
+          new ShardScanner(origins, number, listener, this::onShard).scan();
+          onOriginScanned();
+        });
     if (undescribedWrites > 0 && !index.isJournalComplete()) {
       listener.onWarning(
           "Skipped the shards of " + undescribedWrites + " writes that have no valid footer.");
     }
   }
 
-  private void onShard(WriteId writeId, ShardCopy copy) {
+  private synchronized void onOriginScanned() {
+    listener.onProgress(PHASE, (double) ++scannedOrigins / origins.origins().size(), "");
+  }
+
+  private synchronized void onShard(WriteId writeId, ShardCopy copy) {
     var write = index.findWrite(writeId);
     if (write == null) {
       if (index.isSettled(writeId)) {
@@ -127,9 +136,10 @@ final class FooterImporter {
       var footer = origins.readFooter(writeId, copy);
       var prefix = UNDESCRIBED + writeId;
       if (footer == null) {
-        if (undescribedOnOrigin++ < MAX_UNDESCRIBED_PER_ORIGIN) {
+        int number = undescribedByOrigin[copy.origin()]++;
+        if (number < MAX_UNDESCRIBED_PER_ORIGIN) {
           undescribedWrites += map.containsPrefix(prefix) ? 0 : 1;
-          map.put(prefix + copy.origin() + "/" + undescribedOnOrigin, copy);
+          map.put(prefix + copy.origin() + "/" + number, copy);
         }
         return;
       }

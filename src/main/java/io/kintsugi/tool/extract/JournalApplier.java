@@ -56,8 +56,55 @@ final class JournalApplier {
     return skipped;
   }
 
-  boolean skips(String bucket) {
+  private boolean skips(String bucket) {
     return skips(index.bucket(bucket));
+  }
+
+  /// Returns true for the frequent changes that [#applyChange] would ignore.
+  ///
+  /// @param bucket null if it is unknown
+  boolean skipsChange(ChangeKind kind, @Nullable String bucket) {
+    return switch (kind) {
+      case OBJECT_COMMITTED, OBJECT_DELETED, VERSION_SHARED, DELETE_MARKER_ADDED ->
+          bucket != null && skips(bucket);
+      case SHARDS_MOVED, TREE_OBJECT_SAVED, TREE_FILE_SAVED, VERSION_ATTRIBUTES_SET -> true;
+      default -> false;
+    };
+  }
+
+  /// Skips a line of a snapshot if its start shows that it is not wanted. Returns false if it must be
+  /// decoded for [#applyRow].
+  boolean skipRow(String line) {
+    var table = LinePrefix.TABLE.read(line);
+    try {
+      return switch (table.isEmpty() ? "" : table.getFirst()) {
+        case "object", "location", "garbage_shard", "tree_object", "tree_file" -> true;
+        case "version" -> {
+          var ids = LinePrefix.VERSION.read(line);
+          yield ids.size() == 2 && skipVersion(Integer.parseInt(ids.get(1)), id(ids.getFirst()));
+        }
+        case "segment" -> {
+          var ids = LinePrefix.SEGMENT.read(line);
+          yield ids.size() == 2 && skipsSegmentsOf(id(ids.get(1)));
+        }
+        default -> false;
+      };
+    } catch (IllegalArgumentException _) {
+      // The decoder reports the row as invalid.
+      return false;
+    }
+  }
+
+  private boolean skipVersion(int bucketId, WriteId versionId) {
+    boolean skipped = skips(bucketOf(bucketId));
+    if (skipped) {
+      index.markSkipped(versionId);
+    }
+    return skipped;
+  }
+
+  private boolean skipsSegmentsOf(WriteId owner) {
+    return skippedAny && index.isSkipped(owner);
   }
 
   /// Rows may come in any order.
@@ -97,7 +144,11 @@ final class JournalApplier {
   }
 
   private StoreIndex.BucketState bucketOf(JsonNode row) {
-    return bucketsById.computeIfAbsent(row.path("bucket_id").asInt(), _ -> index.new BucketState());
+    return bucketOf(row.path("bucket_id").asInt());
+  }
+
+  private StoreIndex.BucketState bucketOf(int id) {
+    return bucketsById.computeIfAbsent(id, _ -> index.new BucketState());
   }
 
   private void loadBucket(JsonNode row) {
@@ -116,8 +167,7 @@ final class JournalApplier {
   }
 
   private void loadVersion(JsonNode row) {
-    if (skips(bucketOf(row))) {
-      index.markSkipped(id(row, "version_id"));
+    if (skipVersion(row.path("bucket_id").asInt(), id(row, "version_id"))) {
       return;
     }
     var history = bucketOf(row).history(row.path("key").asText());
@@ -155,7 +205,7 @@ final class JournalApplier {
   private void loadSegment(JsonNode row) {
     var writeId = id(row, "write_id");
     var owner = id(row, "owner_id");
-    if (skippedAny && index.isSkipped(owner)) {
+    if (skipsSegmentsOf(owner)) {
       return;
     }
     var layout =
@@ -372,7 +422,11 @@ final class JournalApplier {
   }
 
   private static WriteId id(JsonNode row, String column) {
-    return WriteId.parse(hex(row, column));
+    return id(row.path(column).asText());
+  }
+
+  private static WriteId id(String uuid) {
+    return WriteId.parse(uuid.replace("-", ""));
   }
 
   private static Instant time(JsonNode row, String column) {

@@ -2,10 +2,12 @@ package io.kintsugi.tool.extract;
 
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.JournalBodyFormat;
 import io.kintsugi.core.changelog.StoredChange;
 import io.kintsugi.core.changelog.StoredSnapshotRow;
 import io.kintsugi.core.format.JournalFileName;
+import io.kintsugi.core.format.JournalRecord;
 import io.kintsugi.metadata.journal.JournalCipher;
 import io.kintsugi.metadata.journal.PoolMembership;
 import io.kintsugi.metadata.journal.recovery.JournalCoverage;
@@ -24,6 +26,9 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -90,11 +95,19 @@ final class JournalLoader {
     double total = parts.size() + path.size();
     int done = 0;
     for (var part : parts) {
-      read(part, StoredSnapshotRow.class, row -> applyRow(applier, seq, row));
+      readLines(
+          part,
+          line -> {
+            if (!applier.skipRow(line)) {
+              applyRow(applier, seq, JsonCodec.decode(line, StoredSnapshotRow.class));
+            }
+          });
       listener.onProgress(PHASE, ++done / total, "");
     }
     for (var record : path) {
-      readLines(record, line -> applyLine(applier, line, record.lastSeq()));
+      long last = record.lastSeq();
+      var due = record.slice(Math.clamp(seq + 1, record.firstSeq(), last), last);
+      readLines(due, line -> applyLine(applier, line, last));
       listener.onProgress(PHASE, ++done / total, "");
     }
   }
@@ -186,17 +199,68 @@ final class JournalLoader {
         Objects.requireNonNull(rootsByName.get(location.originId()))
             .resolve(JournalFileName.DIRECTORY)
             .resolve(location.file());
-    var cursor = new RecordSpanCursor(origins::decodeRecord, location);
+    var cursor = new RecordSpanCursor(decoderFor(location), location);
     try (var source = origins.openFile(file)) {
-      while (cursor.hasNext()) {
-        var chunk = source.read(cursor.readOffset(), cursor.readBytes());
-        for (var record : cursor.next(chunk, JournalFileIndexer.CHUNK_BYTES)) {
-          JournalBodyFormat.entryLines(record.body()).forEach(action);
-        }
+      var ahead = readAhead(source, cursor);
+      while (ahead != null) {
+        var lines = await(ahead);
+        ahead = readAhead(source, cursor);
+        lines.forEach(action);
       }
     } catch (IOException | IllegalArgumentException | KintsugiException e) {
       addGap("a record in " + file + " cannot be read: " + ExtractException.describe(e));
     }
+  }
+
+  /// Authenticates and decompresses the next records on another thread. Returns null at the end.
+  private static @Nullable CompletableFuture<List<String>> readAhead(
+      SourceFile source, RecordSpanCursor cursor) {
+    if (!cursor.hasNext()) {
+      return null;
+    }
+    return CompletableFuture.supplyAsync(() -> {
+      try {
+        var chunk = source.read(cursor.readOffset(), cursor.readBytes());
+        var lines = new ArrayList<String>();
+        for (var record : cursor.next(chunk, JournalFileIndexer.CHUNK_BYTES)) {
+          lines.addAll(JournalBodyFormat.entryLines(record.body()));
+        }
+        return lines;
+      } catch (IOException e) {
+        throw new CompletionException(e);
+      }
+    });
+  }
+
+  private static List<String> await(CompletableFuture<List<String>> lines) throws IOException {
+    try {
+      return lines.join();
+    } catch (CompletionException e) {
+      switch (e.getCause()) {
+        case IOException cause -> throw cause;
+        case RuntimeException cause -> throw cause;
+        case Error cause -> throw cause;
+        case null, default -> throw e;
+      }
+    }
+  }
+
+  /// A file may begin long before the span. With the key, those records are not decompressed.
+  private JournalFileIndexer.RecordDecoder decoderFor(RecordSpan span) {
+    var keys = origins.keys();
+    var reached = new AtomicBoolean();
+    return (bytes, at, end) -> {
+      if (keys != null
+          && !reached.get()
+          && JournalRecord.decodeHeader(bytes, at, end, keys) instanceof JournalRecord.Decoded.Ok head) {
+        if (head.record().kind() == JournalRecord.Kind.CHANGES
+            && head.record().lastSeq() < span.firstSeq()) {
+          return head;
+        }
+        reached.set(true);
+      }
+      return origins.decodeRecord(bytes, at, end);
+    };
   }
 
   // Without the key, an entry can contain anything, so other exceptions mean that it is invalid.
@@ -213,9 +277,12 @@ final class JournalLoader {
   }
 
   private void applyLine(JournalApplier applier, String line, long lastSeq) {
-    var head = ObjectChangeHead.peek(line);
-    if (head != null && isDue(head.seq(), lastSeq) && applier.skips(head.bucket())) {
-      advanceTo(head.seq());
+    var head = LinePrefix.CHANGE.read(line);
+    if (head.size() >= 2
+        && head.getFirst().equals(Long.toString(seq + 1))
+        && seq < lastSeq
+        && applier.skipsChange(ChangeKind.of(head.get(1)), head.size() == 4 ? head.get(3) : null)) {
+      seq++;
       return;
     }
     var change = JsonCodec.decode(line, StoredChange.class);

@@ -17,7 +17,7 @@ final class ShardScanner {
   /// Twice the size of the largest pack.
   private static final int MAX_PACK_BYTES = 128 * 1024 * 1024;
 
-  private static final int WINDOW_BYTES = 16 * 1024;
+  private static final int WINDOW_BYTES = 64 * 1024;
   private static final int PROBE_BYTES = ShardHeader.BYTES + StripeLayout.BLOCK_HEADER_BYTES;
 
   private final OriginSet origins;

@@ -12,6 +12,7 @@ import io.kintsugi.metadata.catalog.object.VersioningMode;
 import java.time.Instant;
 import java.util.AbstractList;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HexFormat;
@@ -48,6 +49,8 @@ final class StoreIndex {
   private static final long NOW = Long.MAX_VALUE;
   private static final long ENDED = -1;
 
+  private static final int KNOWN_WRITE_BITS = 1 << 23;
+
   /// Ends an object key, in which each NUL is escaped, without changing the order of keys.
   private static final String KEY_END = "\0\0";
 
@@ -64,6 +67,11 @@ final class StoreIndex {
 
   private final Map<Long, Long> lowWatermarks = new HashMap<>();
   private final SpillingMap map;
+
+  /// Has the bit of each write in the map. Most shards of a disk may belong to other buckets, and a
+  /// clear bit saves their search.
+  private final BitSet knownWrites = new BitSet();
+
   private long gaps;
   private long nextNumber;
 
@@ -313,13 +321,20 @@ final class StoreIndex {
   }
 
   @Nullable SegmentWrite findWrite(@Nullable WriteId id) {
-    return id == null ? null : map.get("i" + id + "w", SegmentWrite.class);
+    return id == null || !knownWrites.get(bitOf(id))
+        ? null
+        : map.get("i" + id + "w", SegmentWrite.class);
+  }
+
+  private static int bitOf(WriteId id) {
+    return Math.floorMod(id.session() + id.counter(), KNOWN_WRITE_BITS);
   }
 
   /// Adds or replaces a write.
   ///
   /// @param owner a version or part that uses it, or null to add none
   void putWrite(@Nullable WriteId owner, SegmentWrite write) {
+    knownWrites.set(bitOf(write.writeId()));
     map.put("i" + write.writeId() + "w", write);
     if (owner != null) {
       addOwner(owner, write);

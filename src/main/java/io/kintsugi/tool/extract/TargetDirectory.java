@@ -20,9 +20,11 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.HexFormat;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.SequencedMap;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -35,12 +37,19 @@ final class TargetDirectory implements AutoCloseable {
   static final String WORK_DIRECTORY = ".kintsugi-extract";
   static final String TEMPORARY_PREFIX = "partial-";
   private static final String LOCK = "lock";
+  private static final int MAX_OPEN_DIRECTORIES = 32;
 
   private final Path path;
   private final Set<Object> originKeys;
   private final SecureDirectoryStream<Path> root;
   private final SecureDirectoryStream<Path> work;
   private final FileChannel lock;
+
+  /// The directories that were opened last, by their names. Keys come in order, so most files share
+  /// them with the one before.
+  private final SequencedMap<List<String>, SecureDirectoryStream<Path>> openDirectories =
+      new LinkedHashMap<>();
+
   private long temporaryCount;
 
   private TargetDirectory(
@@ -145,8 +154,8 @@ final class TargetDirectory implements AutoCloseable {
 
   TemporaryFile createTemporary() throws IOException {
     var name = TEMPORARY_PREFIX + temporaryCount++;
-    return new TemporaryFile(
-        name, openFile(work, name, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE));
+    var options = Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
+    return new TemporaryFile(name, (FileChannel) work.newByteChannel(toPath(name), options));
   }
 
   void setModified(TemporaryFile file, long millis) throws IOException {
@@ -181,7 +190,8 @@ final class TargetDirectory implements AutoCloseable {
 
   /// Returns what is at a path, or null if it is free.
   @Nullable BasicFileAttributes find(List<String> names) throws NotRestoredException {
-    try (var parent = openParent(names, false)) {
+    try {
+      var parent = findParent(names, false);
       return parent == null ? null : stat(parent, names.getLast());
     } catch (IOException e) {
       throw unavailable(names, e);
@@ -189,17 +199,17 @@ final class TargetDirectory implements AutoCloseable {
   }
 
   FileChannel read(List<String> names) throws IOException {
-    try (var parent = openParent(names, false)) {
-      if (parent == null) {
-        throw new NoSuchFileException(names.getLast());
-      }
-      return openFile(parent, names.getLast(), StandardOpenOption.READ);
+    var parent = findParent(names, false);
+    if (parent == null) {
+      throw new NoSuchFileException(names.getLast());
     }
+    return openFile(parent, names.getLast(), StandardOpenOption.READ);
   }
 
   /// Gives a complete file its final name.
   void publish(TemporaryFile file, List<String> names) throws NotRestoredException {
-    try (var parent = Objects.requireNonNull(openParent(names, true))) {
+    try {
+      var parent = Objects.requireNonNull(findParent(names, true));
       if (stat(parent, names.getLast()) != null) {
         throw new IOException("it exists already");
       }
@@ -209,19 +219,27 @@ final class TargetDirectory implements AutoCloseable {
     }
   }
 
-  /// Returns null if a directory is missing and `create` is false.
-  private @Nullable SecureDirectoryStream<Path> openParent(List<String> names, boolean create)
+  /// Returns a directory that stays open until the next call, or null if it is missing and `create`
+  /// is false.
+  private @Nullable SecureDirectoryStream<Path> findParent(List<String> names, boolean create)
       throws IOException {
-    var directory = root.newDirectoryStream(Path.of("."));
-    for (var name : names.subList(0, names.size() - 1)) {
-      try (var parent = directory) {
-        if (stat(parent, name) == null) {
-          if (!create) {
-            return null;
-          }
-          work.move(createTemporaryDirectory(), parent, toPath(name));
+    int depth = names.size() - 1;
+    while (depth > 0 && !openDirectories.containsKey(names.subList(0, depth))) {
+      depth--;
+    }
+    var directory = openDirectories.getOrDefault(names.subList(0, depth), root);
+    for (; depth < names.size() - 1; depth++) {
+      var name = names.get(depth);
+      if (stat(directory, name) == null) {
+        if (!create) {
+          return null;
         }
-        directory = enter(parent, name, originKeys);
+        work.move(createTemporaryDirectory(), directory, toPath(name));
+      }
+      directory = enter(directory, name, originKeys);
+      openDirectories.put(List.copyOf(names.subList(0, depth + 1)), directory);
+      if (openDirectories.size() > MAX_OPEN_DIRECTORIES) {
+        closeQuietly(Objects.requireNonNull(openDirectories.pollFirstEntry()).getValue());
       }
     }
     return directory;
@@ -321,6 +339,7 @@ final class TargetDirectory implements AutoCloseable {
 
   @Override
   public void close() {
+    openDirectories.values().forEach(TargetDirectory::closeQuietly);
     List.<Closeable>of(lock, work, root).forEach(TargetDirectory::closeQuietly);
   }
 }

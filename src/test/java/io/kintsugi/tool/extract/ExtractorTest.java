@@ -183,6 +183,37 @@ class ExtractorTest {
     assertThat(files("--bucket", "b")).isEqualTo(Map.of("b/k", "yes"));
   }
 
+  @Test
+  void snapshotRowsOfOtherBucketsAreSkipped() throws IOException {
+    var wanted = store.writeShards("b", "k", "yes");
+    var other = store.writeShards("other", "k", "no");
+    store.settle();
+    var rows = new ArrayList<StoredSnapshotRow>();
+    var now = store.tick().toString();
+    for (var commit : List.of(wanted, other)) {
+      var id = commit.versionId();
+      int bucketId = rows.size();
+      long size = commit.info().sizeBytes();
+      var bucket = JsonObject.of("bucket_id", bucketId, "name", commit.bucket(), "created", now);
+      var version =
+          JsonObject.of(
+              "version_id", id, "bucket_id", bucketId, "key", "k", "size_bytes", size, "created", now);
+      var segment =
+          JsonObject.of("write_id", id, "owner_id", id, "live", true, "k", 2, "m", 1)
+              .put("size_bytes", size)
+              .put("footer_bytes", commit.segments().getFirst().footerBytes());
+      rows.add(new StoredSnapshotRow("bucket", bucket.encode()));
+      rows.add(new StoredSnapshotRow("version", version.encode()));
+      rows.add(new StoredSnapshotRow("segment", segment.encode()));
+      rows.add(new StoredSnapshotRow("location", "{}"));
+    }
+    store.snapshot(rows);
+    store.put("b", "later", "too");
+
+    assertThat(files("--bucket", "b")).isEqualTo(Map.of("b/k", "yes", "b/later", "too"));
+    assertThat(files("--bucket", "other")).isEqualTo(Map.of("other/k", "no"));
+  }
+
   private record WarningCollector(List<String> warnings) implements ExtractListener {
     @Override
     public void onProgress(String phase, double fraction, String detail) {}

@@ -307,7 +307,7 @@ public final class ExtractCommand extends Subcommand implements Callable<Integer
     private long failures;
 
     @Override
-    public void onProgress(String phase, double fraction, String detail) {
+    public synchronized void onProgress(String phase, double fraction, String detail) {
       if (bar == null || !phase.equals(currentPhase)) {
         endProgress();
         currentPhase = phase;
@@ -320,7 +320,7 @@ public final class ExtractCommand extends Subcommand implements Callable<Integer
     }
 
     @Override
-    public void onWarning(String message) {
+    public synchronized void onWarning(String message) {
       printFinding(++warnings, "Warning: " + message, "Further warnings are omitted.");
     }
 
