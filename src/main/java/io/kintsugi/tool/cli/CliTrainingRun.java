@@ -16,8 +16,8 @@ import java.util.Map;
 import javax.net.ssl.SSLContext;
 
 /// Runs typical commands against a canned response, and an extraction in the working directory,
-/// which must be empty. `bin/kintsugi` records the classes that this loads in an ahead-of-time cache,
-/// which later invocations map instead of loading the classes.
+/// which must be empty. `bin/kintsugi` records the classes that this loads in an ahead-of-time
+/// cache, which later invocations map instead of loading the classes.
 final class CliTrainingRun {
   private static final byte[] RESPONSE =
       """

@@ -72,8 +72,8 @@ final class JournalApplier {
     };
   }
 
-  /// Skips a line of a snapshot if its start shows that it is not wanted. Returns false if it must be
-  /// decoded for [#applyRow].
+  /// Skips a line of a snapshot if its start shows that it is not wanted. Returns false if it must
+  /// be decoded for [#applyRow].
   boolean skipRow(String line) {
     var table = LinePrefix.TABLE.read(line);
     try {

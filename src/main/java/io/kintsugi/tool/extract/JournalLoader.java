@@ -252,7 +252,8 @@ final class JournalLoader {
     return (bytes, at, end) -> {
       if (keys != null
           && !reached.get()
-          && JournalRecord.decodeHeader(bytes, at, end, keys) instanceof JournalRecord.Decoded.Ok head) {
+          && JournalRecord.decodeHeader(bytes, at, end, keys)
+              instanceof JournalRecord.Decoded.Ok head) {
         if (head.record().kind() == JournalRecord.Kind.CHANGES
             && head.record().lastSeq() < span.firstSeq()) {
           return head;

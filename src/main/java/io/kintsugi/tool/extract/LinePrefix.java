@@ -3,8 +3,9 @@ package io.kintsugi.tool.extract;
 import java.util.ArrayList;
 import java.util.List;
 
-/// Reads the first values of a journal line that is spelled as the journal writes it. That is enough
-/// to skip most lines of a large store, whose decoding would be most of the cost of a replay.
+/// Reads the first values of a journal line that is spelled as the journal writes it. That is
+/// enough to skip most lines of a large store, whose decoding would be most of the cost of a
+/// replay.
 ///
 /// @param literals the text before, between and after the values
 record LinePrefix(List<String> literals) {

@@ -238,7 +238,7 @@ class CrashPointsIT {
         .untilAsserted(() -> {
           var rows = new NodeDatabase(data);
           // The holds of a copy that was killed would last five minutes. No read is running now.
-          rows.query("DELETE FROM read_hold RETURNING owner_id");
+          rows.execute("DELETE FROM read_hold");
           node.rest().post("/api/v1/gc/run", "{}");
           assertThat(rows.query("SELECT count(*) FROM segment WHERE NOT live")).containsOnly("0");
           assertThat(rows.query("SELECT origin_id FROM garbage_shard")).isEmpty();

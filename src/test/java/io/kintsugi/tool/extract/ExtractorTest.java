@@ -197,7 +197,16 @@ class ExtractorTest {
       var bucket = JsonObject.of("bucket_id", bucketId, "name", commit.bucket(), "created", now);
       var version =
           JsonObject.of(
-              "version_id", id, "bucket_id", bucketId, "key", "k", "size_bytes", size, "created", now);
+              "version_id",
+              id,
+              "bucket_id",
+              bucketId,
+              "key",
+              "k",
+              "size_bytes",
+              size,
+              "created",
+              now);
       var segment =
           JsonObject.of("write_id", id, "owner_id", id, "live", true, "k", 2, "m", 1)
               .put("size_bytes", size)

@@ -1,7 +1,5 @@
 package io.kintsugi.tool.extract;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import io.kintsugi.core.changelog.BucketChanges;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.JournalBodyFormat;

@@ -59,7 +59,8 @@ public final class TreeObjectRepository {
   private static final String FIND = toFindStatement(_ -> "true", _ -> "true");
 
   /// For the many keys of a listing, which are close together. A table is searched for each of them
-  /// only if it has a row between the first and the last, `$5` to `$6` or `($7, $8)` to `($9, $10)`.
+  /// only if it has a row between the first and the last, `$5` to `$6` or `($7, $8)` to `($9,
+  /// $10)`.
   private static final String FIND_PAGE =
       toFindStatement(
           "(SELECT true FROM %s WHERE tree = $1 AND key BETWEEN $5 AND $6 ORDER BY key LIMIT 1)"
@@ -84,7 +85,8 @@ public final class TreeObjectRepository {
   }
 
   /// The arguments return the condition under which a table of keys or of files is searched.
-  private static String toFindStatement(UnaryOperator<String> hasKeys, UnaryOperator<String> hasFiles) {
+  private static String toFindStatement(
+      UnaryOperator<String> hasKeys, UnaryOperator<String> hasFiles) {
     return FIND_TEMPLATE.formatted(
         FileMetadataRepository.COLUMNS,
         hasKeys.apply("tree_object"),
