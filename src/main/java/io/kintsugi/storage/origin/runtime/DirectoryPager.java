@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 /// therefore be missed, for at most [#MAX_AGE].
 public final class DirectoryPager {
   private static final Duration MAX_AGE = Duration.ofMinutes(1);
-  private static final int MIN_ENTRIES = 1_500;
+  private static final int MIN_ENTRIES = 5_000;
   private static final int MAX_ENTRIES = 100_000;
   private static final int MAX_TOTAL_ENTRIES = 250_000;
   private static final int MAX_CHANGED_KEYS = 10_000;
