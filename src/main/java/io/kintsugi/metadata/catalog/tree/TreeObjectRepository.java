@@ -43,19 +43,6 @@ public final class TreeObjectRepository {
   /// lateral subqueries force an index lookup per key, even in a plan for an empty table.
   ///
   /// The keys and the files of a row are unrelated, and the shorter list is padded with nulls.
-  private static final String FIND_TEMPLATE =
-      """
-      SELECT w.*, u.wanted, o.stored, %s
-      FROM unnest($2::text[], $3::text[], $4::text[]) AS u(wanted, origin_id, path)
-      LEFT JOIN LATERAL (SELECT body::text AS stored FROM tree_object
-        WHERE tree = $1 AND key = u.wanted AND %s OFFSET 0) o ON true
-      LEFT JOIN LATERAL (SELECT %s, CASE WHEN open THEN pending_replicas ->> 'object' END AS pending
-        FROM tree_write_intent
-        WHERE tree = $1 AND key = u.wanted AND %s OFFSET 0) w ON true
-      %s
-      WHERE CASE WHEN %s THEN true ELSE o.stored IS NOT NULL OR w.intent_id IS NOT NULL END
-      """;
-
   private static final String FIND = toFindStatement(_ -> "true", _ -> "true");
 
   /// For the many keys of a listing, which are close together. A table is searched for each of them
@@ -87,13 +74,24 @@ public final class TreeObjectRepository {
   /// The arguments return the condition under which a table of keys or of files is searched.
   private static String toFindStatement(
       UnaryOperator<String> hasKeys, UnaryOperator<String> hasFiles) {
-    return FIND_TEMPLATE.formatted(
-        FileMetadataRepository.COLUMNS,
-        hasKeys.apply("tree_object"),
-        WriteIntentRepository.COLUMNS,
-        hasKeys.apply("tree_write_intent"),
-        FileMetadataRepository.joinRecord(hasFiles.apply("tree_file")),
-        FileMetadataRepository.hasRecord(hasFiles.apply("expected_file")));
+    return """
+    SELECT w.*, u.wanted, o.stored, %s
+    FROM unnest($2::text[], $3::text[], $4::text[]) AS u(wanted, origin_id, path)
+    LEFT JOIN LATERAL (SELECT body::text AS stored FROM tree_object
+      WHERE tree = $1 AND key = u.wanted AND %s OFFSET 0) o ON true
+    LEFT JOIN LATERAL (SELECT %s, CASE WHEN open THEN pending_replicas ->> 'object' END AS pending
+      FROM tree_write_intent
+      WHERE tree = $1 AND key = u.wanted AND %s OFFSET 0) w ON true
+    %s
+    WHERE CASE WHEN %s THEN true ELSE o.stored IS NOT NULL OR w.intent_id IS NOT NULL END
+    """
+        .formatted(
+            FileMetadataRepository.COLUMNS,
+            hasKeys.apply("tree_object"),
+            WriteIntentRepository.COLUMNS,
+            hasKeys.apply("tree_write_intent"),
+            FileMetadataRepository.joinRecord(hasFiles.apply("tree_file")),
+            FileMetadataRepository.hasRecord(hasFiles.apply("expected_file")));
   }
 
   public Future<TreeObjects> find(FindTreeObjects request) {
