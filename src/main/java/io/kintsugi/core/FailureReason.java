@@ -41,6 +41,7 @@ public enum FailureReason {
   SIZE,
   SOURCE,
   STAGED_FILE,
+  STORAGE_CLASS,
   STRATEGY,
   TASK,
   UPLOAD,

@@ -54,9 +54,11 @@ import io.kintsugi.contract.model.bucket.LayoutMode;
 import io.kintsugi.contract.model.bucket.RemoteWritePolicy;
 import io.kintsugi.contract.model.object.ByteRange;
 import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.model.object.StoredHeaders;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.Segment;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -137,6 +139,7 @@ public final class FakeCatalogObjects {
 
   private final Map<String, Map<BucketDocumentKind, String>> documents = new HashMap<>();
 
+  private final Map<String, String> bucketClasses = new HashMap<>();
   private long versions;
   private long finds;
 
@@ -177,6 +180,7 @@ public final class FakeCatalogObjects {
   }
 
   void register(MessageBus bus) {
+    catalog.storageClasses.register(bus);
     handle(bus, CatalogContract.CREATE_BUCKET, this::create);
     handle(bus, CatalogContract.GET_BUCKET, request -> bucket(request.name()));
     handle(bus, CatalogContract.LIST_BUCKETS, _ -> buckets());
@@ -279,6 +283,14 @@ public final class FakeCatalogObjects {
 
   private synchronized Bucket update(UpdateBucket request) {
     var old = bucket(request.name());
+    var storageClass = request.storageClass();
+    if (storageClass != null) {
+      bucketClasses.put(
+          old.name(),
+          StorageClass.normalize(storageClass).equals(StorageClass.STANDARD)
+              ? StorageClass.STANDARD
+              : catalog.storageClasses.all().require(storageClass));
+    }
     var versioning = request.versioning() == null ? old.versioning() : request.versioning();
     buckets.put(old.name(), new BucketState(old.created(), old.version() + 1, versioning));
     return bucket(old.name());
@@ -306,7 +318,17 @@ public final class FakeCatalogObjects {
         LayoutMode.FIXED,
         null,
         null,
-        null);
+        null,
+        bucketClasses.getOrDefault(name, StorageClass.STANDARD));
+  }
+
+  synchronized boolean usesClass(String name) {
+    return bucketClasses.containsValue(name)
+        || objects.values().stream()
+            .flatMap(keys -> keys.values().stream())
+            .flatMap(List::stream)
+            .flatMap(version -> version.segments().stream())
+            .anyMatch(segment -> segment.storageClass().equals(name));
   }
 
   private synchronized BucketList buckets() {
@@ -320,6 +342,7 @@ public final class FakeCatalogObjects {
     buckets.remove(name);
     objects.remove(name);
     documents.remove(name);
+    bucketClasses.remove(name);
     return new EmptyResponse();
   }
 
@@ -414,9 +437,18 @@ public final class FakeCatalogObjects {
         request.bucket(),
         request.key(),
         stored.versionId(),
-        stored.info(),
+        withHoldingClass(stored),
         stored.partSizes(),
         publicId(request.bucket(), stored));
+  }
+
+  private static ObjectInfo withHoldingClass(StoredVersion stored) {
+    var headers = new HashMap<>(stored.info().headers());
+    stored.segments().stream()
+        .map(Segment::storageClass)
+        .filter(name -> !name.equals(StorageClass.STANDARD))
+        .forEach(name -> headers.putIfAbsent(StoredHeaders.STORAGE_CLASS, name));
+    return stored.info().withHeaders(headers);
   }
 
   private synchronized DeleteResult delete(DeleteObjects request) {

@@ -138,6 +138,8 @@ public final class InMemoryCatalog {
   public final AtomicLong sessionCount = new AtomicLong();
 
   public final FakeCatalogObjects objects = new FakeCatalogObjects(this);
+  public final FakeCatalogStorageClasses storageClasses =
+      new FakeCatalogStorageClasses(objects::usesClass);
   public final FakeCatalogUploads uploads = new FakeCatalogUploads(this);
   public final FakeCatalogGc gc = new FakeCatalogGc(this);
   public final FakeCatalogChangeLog changeLog = new FakeCatalogChangeLog(this);

@@ -12,6 +12,7 @@ import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.PackLocation;
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.contract.model.shard.ShardLocation;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.changelog.ObjectChanges.PartChecksum;
 import io.kintsugi.core.changelog.ObjectChanges.PartCommitted;
@@ -25,6 +26,7 @@ import io.kintsugi.core.changelog.StoredLocation.PackRange;
 import io.kintsugi.core.changelog.StoredObjectInfo;
 import io.kintsugi.core.changelog.StoredSegment;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// Converts the metadata, segments and shard locations of objects to and from their stored form.
@@ -74,7 +76,8 @@ public final class StoredObjectMapper {
         segment.footerSha256(),
         segment.shardSha256(),
         segment.shardBytes(),
-        segment.locations().stream().map(StoredObjectMapper::toStored).toList());
+        segment.locations().stream().map(StoredObjectMapper::toStored).toList(),
+        segment.storageClass().equals(StorageClass.STANDARD) ? null : segment.storageClass());
   }
 
   public static Segment fromStored(StoredSegment segment) {
@@ -88,7 +91,8 @@ public final class StoredObjectMapper {
         segment.footerSha256(),
         segment.shardSha256(),
         segment.shardBytes(),
-        segment.locations().stream().map(StoredObjectMapper::fromStored).toList());
+        segment.locations().stream().map(StoredObjectMapper::fromStored).toList(),
+        Objects.requireNonNullElse(segment.storageClass(), StorageClass.STANDARD));
   }
 
   private static StoredLocation toStored(ShardLocation location) {

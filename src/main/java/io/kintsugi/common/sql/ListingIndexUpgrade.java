@@ -11,7 +11,7 @@ public final class ListingIndexUpgrade {
   /// SQL condition: an index is missing.
   public static final String IS_DUE =
       "(to_regclass('object_listed') IS NOT NULL OR to_regclass('version_time') IS NULL"
-          + " OR to_regclass('version_data') IS NULL)";
+          + " OR to_regclass('version_data') IS NULL OR to_regclass('segment_class') IS NULL)";
 
   private static final Logger LOG = LoggerFactory.getLogger(ListingIndexUpgrade.class);
   private static final int TIMEOUT_SECONDS = 86_400;
@@ -49,6 +49,13 @@ public final class ListingIndexUpgrade {
                 + " (data_id, name_rank(deleted_seq, retained, noncurrent), key) WHERE data_id IS NOT NULL");
         statement.execute(
             "ALTER INDEX version_data_new RENAME TO version_data; SELECT recount_shared_data()");
+      }
+      if (statement.executeQuery(lock + "to_regclass('segment_class') IS NULL").next()) {
+        statement.execute("DROP INDEX CONCURRENTLY IF EXISTS segment_class_new");
+        statement.execute(
+            "CREATE INDEX CONCURRENTLY segment_class_new ON segment (owner_id, storage_class)"
+                + " WHERE live AND owner_id <> write_id");
+        statement.execute("ALTER INDEX segment_class_new RENAME TO segment_class");
       }
     } catch (SQLException e) {
       LOG.warn("Listing index not replaced, the next start tries again error={}", e.getMessage());

@@ -14,6 +14,7 @@ import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.Segment;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
@@ -29,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 /// fenced) or TIMEOUT (the outcome is unknown). Other failures are documented on the request
 /// records.
 public final class CatalogContract {
-  /// Published after a bucket's layout or placement strategy was set.
+  /// Published after a bucket's layout, placement strategy or storage class was set.
   public static final Topic<Bucket> LAYOUT_CHANGED =
       new Topic<>("catalog.event.layout-changed.v1", Bucket.class);
 
@@ -98,6 +99,8 @@ public final class CatalogContract {
   /// @param ownerQuota the owner's limit on bytes, if there is one; only [#GET_BUCKET] looks it up
   /// @param softDelete null if it is off
   /// @param deletion null unless the bucket is deleted
+  /// @param storageClass the class of the data that has no assigned one. `layout` applies only in
+  ///   STANDARD.
   public record Bucket(
       String name,
       ErasureLayout layout,
@@ -114,7 +117,67 @@ public final class CatalogContract {
       LayoutMode layoutMode,
       @Nullable QuotaUsage ownerQuota,
       @Nullable SoftDelete softDelete,
-      @Nullable BucketDeletion deletion) {
+      @Nullable BucketDeletion deletion,
+      String storageClass) {
+    /// Describes a bucket in the class STANDARD.
+    public Bucket(
+        String name,
+        ErasureLayout layout,
+        String bucketClass,
+        PlacementStrategy strategy,
+        String onShortage,
+        @Nullable String warning,
+        Instant created,
+        long version,
+        @Nullable String versioning,
+        BucketQuota quota,
+        BucketUsage usage,
+        @Nullable RemoteWritePolicy remoteWrites,
+        LayoutMode layoutMode,
+        @Nullable QuotaUsage ownerQuota,
+        @Nullable SoftDelete softDelete,
+        @Nullable BucketDeletion deletion) {
+      this(
+          name,
+          layout,
+          bucketClass,
+          strategy,
+          onShortage,
+          warning,
+          created,
+          version,
+          versioning,
+          quota,
+          usage,
+          remoteWrites,
+          layoutMode,
+          ownerQuota,
+          softDelete,
+          deletion,
+          StorageClass.STANDARD);
+    }
+
+    public Bucket inClass(String newClass, ErasureLayout newLayout) {
+      return new Bucket(
+          name,
+          newLayout,
+          bucketClass,
+          strategy,
+          onShortage,
+          warning,
+          created,
+          version,
+          versioning,
+          quota,
+          usage,
+          remoteWrites,
+          layoutMode,
+          ownerQuota,
+          softDelete,
+          deletion,
+          newClass);
+    }
+
     public long softDeleteSeconds() {
       return softDelete == null ? 0 : softDelete.seconds();
     }
@@ -218,6 +281,8 @@ public final class CatalogContract {
   /// @param layoutMode if null, a given layout becomes fixed
   /// @param confirmLowerProtection unless true, a change after which existing data would survive
   ///   fewer losses fails with CONFLICT (`what=lowers-protection`)
+  /// @param storageClass a name or S3 name; an unknown one is INVALID_REQUEST
+  ///   (`what=storage-class`)
   public record UpdateBucket(
       String name,
       @Nullable ErasureLayout layout,
@@ -230,7 +295,60 @@ public final class CatalogContract {
       @Nullable RemoteWritesChange remoteWrites,
       @Nullable LayoutMode layoutMode,
       @Nullable Boolean confirmLowerProtection,
-      @Nullable SoftDeleteChange softDelete) {
+      @Nullable SoftDeleteChange softDelete,
+      @Nullable String storageClass) {
+    /// Keeps the storage class.
+    public UpdateBucket(
+        String name,
+        @Nullable ErasureLayout layout,
+        @Nullable String bucketClass,
+        @Nullable PlacementStrategy strategy,
+        @Nullable String onShortage,
+        @Nullable Long ifVersion,
+        @Nullable String versioning,
+        @Nullable QuotaChange quota,
+        @Nullable RemoteWritesChange remoteWrites,
+        @Nullable LayoutMode layoutMode,
+        @Nullable Boolean confirmLowerProtection,
+        @Nullable SoftDeleteChange softDelete) {
+      this(
+          name,
+          layout,
+          bucketClass,
+          strategy,
+          onShortage,
+          ifVersion,
+          versioning,
+          quota,
+          remoteWrites,
+          layoutMode,
+          confirmLowerProtection,
+          softDelete,
+          null);
+    }
+
+    public static UpdateBucket ofStorageClass(String name, String storageClass) {
+      return new UpdateBucket(name, null, null, null, null, null, null)
+          .withStorageClass(storageClass);
+    }
+
+    public UpdateBucket withStorageClass(@Nullable String newClass) {
+      return new UpdateBucket(
+          name,
+          layout,
+          bucketClass,
+          strategy,
+          onShortage,
+          ifVersion,
+          versioning,
+          quota,
+          remoteWrites,
+          layoutMode,
+          confirmLowerProtection,
+          softDelete,
+          newClass);
+    }
+
     public static UpdateBucket ofSoftDelete(String name, long seconds, boolean confirmed) {
       var change = new SoftDeleteChange(seconds, confirmed);
       return new UpdateBucket(
@@ -254,7 +372,8 @@ public final class CatalogContract {
           remoteWrites,
           LayoutMode.AUTO,
           confirmLowerProtection,
-          softDelete);
+          softDelete,
+          storageClass);
     }
 
     public UpdateBucket(

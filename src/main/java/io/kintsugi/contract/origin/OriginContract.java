@@ -5,6 +5,7 @@ import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.PackLocation;
 import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.contract.model.shard.ShardStatus;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.bus.RpcMethod;
@@ -14,6 +15,7 @@ import io.kintsugi.core.stream.StreamTicket;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -189,6 +191,7 @@ public final class OriginContract {
   /// @param remoteOverride the operator's choice for [#remote], or null for the default of the kind
   /// @param hardware the disk, server or bucket whose loss takes a shard origin with it, as last
   ///   known; null if unknown
+  /// @param storageClass the class that the origin belongs to
   public record OriginState(
       String id,
       OriginKind kind,
@@ -214,7 +217,8 @@ public final class OriginContract {
       @Nullable String zone,
       @Nullable Boolean remoteOverride,
       boolean encrypted,
-      @Nullable String hardware) {
+      @Nullable String hardware,
+      String storageClass) {
     public static final String HUNG = "hung";
     public static final String FULL = "full";
     public static final String READ_ONLY = "read-only";
@@ -245,10 +249,68 @@ public final class OriginContract {
 
     public OriginState {
       flags = List.copyOf(flags);
+      // A stored report of an earlier release lacks it.
+      storageClass = Objects.requireNonNullElse(storageClass, StorageClass.STANDARD);
       // Holds for the reports of other nodes too.
       if (health == HealthStatus.HEALTHY && marker != MarkerState.OURS) {
         health = HealthStatus.UNKNOWN;
       }
+    }
+
+    /// Creates the state of an origin in the class STANDARD.
+    public OriginState(
+        String id,
+        OriginKind kind,
+        String path,
+        String domain,
+        int priority,
+        HealthStatus health,
+        MarkerState marker,
+        @Nullable String incarnation,
+        boolean writable,
+        long totalBytes,
+        long freeBytes,
+        long freeInodes,
+        double latencyP50Millis,
+        double latencyP99Millis,
+        int consecutiveFailures,
+        Instant lastCheck,
+        @Nullable String reason,
+        @Nullable String safeModeReason,
+        List<String> flags,
+        @Nullable String device,
+        @Nullable String node,
+        @Nullable String zone,
+        @Nullable Boolean remoteOverride,
+        boolean encrypted,
+        @Nullable String hardware) {
+      this(
+          id,
+          kind,
+          path,
+          domain,
+          priority,
+          health,
+          marker,
+          incarnation,
+          writable,
+          totalBytes,
+          freeBytes,
+          freeInodes,
+          latencyP50Millis,
+          latencyP99Millis,
+          consecutiveFailures,
+          lastCheck,
+          reason,
+          safeModeReason,
+          flags,
+          device,
+          node,
+          zone,
+          remoteOverride,
+          encrypted,
+          hardware,
+          StorageClass.STANDARD);
     }
 
     /// Creates the state of an origin whose hardware is unknown.
@@ -336,15 +398,22 @@ public final class OriginContract {
     }
 
     public OriginState withHost(@Nullable String newNode, @Nullable String newZone) {
-      return locate(newNode, newZone, hardware);
+      return locate(newNode, newZone, hardware, storageClass);
     }
 
     public OriginState withHardware(@Nullable String newHardware) {
-      return locate(node, zone, newHardware);
+      return locate(node, zone, newHardware, storageClass);
+    }
+
+    public OriginState withStorageClass(String newClass) {
+      return newClass.equals(storageClass) ? this : locate(node, zone, hardware, newClass);
     }
 
     private OriginState locate(
-        @Nullable String newNode, @Nullable String newZone, @Nullable String newHardware) {
+        @Nullable String newNode,
+        @Nullable String newZone,
+        @Nullable String newHardware,
+        String newClass) {
       return new OriginState(
           id,
           kind,
@@ -370,7 +439,8 @@ public final class OriginContract {
           newZone,
           remoteOverride,
           encrypted,
-          newHardware);
+          newHardware,
+          newClass);
     }
 
     /// Returns whether the origin is slow or metered, so that traffic to it is to be avoided.
@@ -459,6 +529,7 @@ public final class OriginContract {
   /// @param sizeBytes the shard size for size-based placement, or null to use `shardBytes`
   /// @param repair true for heals and moves, which ignore the pool's minimum of healthy origins
   /// @param groupLimit limits the shards per placement group; null for no limit
+  /// @param storageClass the class whose origins are used; null for those of all classes
   public record PlacementRequest(
       int count,
       List<String> avoid,
@@ -467,14 +538,33 @@ public final class OriginContract {
       long seed,
       @Nullable Long sizeBytes,
       @Nullable Boolean repair,
-      @Nullable GroupLimit groupLimit) {
+      @Nullable GroupLimit groupLimit,
+      @Nullable String storageClass) {
     public PlacementRequest {
       avoid = List.copyOf(avoid);
     }
 
     public PlacementRequest withGroupLimit(GroupLimit limit) {
       return new PlacementRequest(
-          count, avoid, strategy, shardBytes, seed, sizeBytes, repair, limit);
+          count, avoid, strategy, shardBytes, seed, sizeBytes, repair, limit, storageClass);
+    }
+
+    public PlacementRequest withStorageClass(@Nullable String name) {
+      return new PlacementRequest(
+          count, avoid, strategy, shardBytes, seed, sizeBytes, repair, groupLimit, name);
+    }
+
+    /// Creates a request for the origins of all classes.
+    public PlacementRequest(
+        int count,
+        List<String> avoid,
+        @Nullable PlacementStrategy strategy,
+        long shardBytes,
+        long seed,
+        @Nullable Long sizeBytes,
+        @Nullable Boolean repair,
+        @Nullable GroupLimit groupLimit) {
+      this(count, avoid, strategy, shardBytes, seed, sizeBytes, repair, groupLimit, null);
     }
 
     /// Creates a request for newly written shards.

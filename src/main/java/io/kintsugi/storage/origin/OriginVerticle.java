@@ -334,6 +334,7 @@ public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
         && a.marker() == b.marker()
         && a.writable() == b.writable()
         && a.domain().equals(b.domain())
+        && a.storageClass().equals(b.storageClass())
         && Objects.equals(a.hardware(), b.hardware())
         && Objects.equals(a.node(), b.node())
         && Objects.equals(a.zone(), b.zone())

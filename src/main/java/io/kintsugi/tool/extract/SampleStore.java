@@ -160,7 +160,8 @@ public class SampleStore {
             ShardDigest.ofFooter(footer),
             hashes,
             0,
-            List.of());
+            List.of(),
+            null);
     var info = new StoredObjectInfo(data.length, etag, null, Map.of(), Map.of(), now, Map.of());
     return new ObjectChanges.ObjectCommitted(
         bucket, key, id.toString(), info, List.of(segment), true, List.of());

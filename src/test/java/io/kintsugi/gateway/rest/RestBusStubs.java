@@ -27,6 +27,7 @@ import io.kintsugi.contract.catalog.CatalogRetainedContract;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.catalog.CatalogScanContract.IssuePage;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract;
 import io.kintsugi.contract.catalog.CatalogWorkloadContract;
 import io.kintsugi.contract.catalog.CatalogWorkloadContract.MeasuredActivity;
 import io.kintsugi.contract.catalog.CatalogWorkloadContract.Measurement;
@@ -623,6 +624,9 @@ public final class RestBusStubs {
                     : List.of(bucket()),
                 Map.of()));
     stub(CatalogContract.GET_BUCKET, _ -> bucket());
+    stub(
+        CatalogStorageClassContract.LIST_STORAGE_CLASSES,
+        _ -> new CatalogStorageClassContract.StorageClassList(List.of()));
     stub(CatalogRetainedContract.PURGE_RETAINED, _ -> new CatalogRetainedContract.Purged(0, 0, 9));
     stub(CatalogContract.UPDATE_BUCKET, _ -> bucket());
     stub(LayoutContract.CHANGE_LAYOUT, _ -> bucket());

@@ -62,6 +62,9 @@ import static io.kintsugi.contract.catalog.CatalogScanContract.FIND_SCAN;
 import static io.kintsugi.contract.catalog.CatalogScanContract.LIST_SCANS;
 import static io.kintsugi.contract.catalog.CatalogScanContract.RECORD_ORPHAN_CANDIDATES;
 import static io.kintsugi.contract.catalog.CatalogScanContract.SAVE_SCAN;
+import static io.kintsugi.contract.catalog.CatalogStorageClassContract.LIST_STORAGE_CLASSES;
+import static io.kintsugi.contract.catalog.CatalogStorageClassContract.PUT_STORAGE_CLASS;
+import static io.kintsugi.contract.catalog.CatalogStorageClassContract.REMOVE_STORAGE_CLASS;
 import static io.kintsugi.contract.origin.CatalogOutageContract.LIST_OUTAGES;
 import static io.kintsugi.contract.origin.CatalogOutageContract.MARK_LOST;
 import static io.kintsugi.contract.origin.CatalogOutageContract.RECORD_OUTAGES;
@@ -160,11 +163,15 @@ import io.kintsugi.contract.catalog.CatalogScanContract.FindScan;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListScans;
 import io.kintsugi.contract.catalog.CatalogScanContract.RecordOrphanCandidates;
 import io.kintsugi.contract.catalog.CatalogScanContract.SaveScan;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract.ListStorageClasses;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract.PutStorageClass;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract.RemoveStorageClass;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.bucket.ObjectLockConfiguration;
 import io.kintsugi.contract.model.heal.HealCause;
 import io.kintsugi.contract.model.heal.HealOutcome;
 import io.kintsugi.contract.model.heal.Priority;
+import io.kintsugi.contract.model.object.StoredHeaders;
 import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.model.scan.ScanState;
@@ -173,6 +180,7 @@ import io.kintsugi.contract.model.shard.PackLocation;
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.contract.model.shard.ShardStatus;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.origin.CatalogOutageContract.ListOutages;
 import io.kintsugi.contract.origin.CatalogOutageContract.MarkLost;
 import io.kintsugi.contract.origin.CatalogOutageContract.Outage;
@@ -264,6 +272,45 @@ abstract class CatalogConformance {
     call(DELETE_BUCKET, new DeleteBucket(name));
     call(CREATE_BUCKET, new CreateBucket(name, null, null, null));
     assertThat(call(GET_BUCKET_DOCUMENTS, get).documents()).isEmpty();
+  }
+
+  @Test
+  void storageClassIsSavedByVersionAndRemovedOnlyWhenUnused() {
+    var wanted =
+        StorageClass.of("Fast", List.of(first, second), new ErasureLayout(1, 1))
+            .withS3Names(List.of("onezone_ia"))
+            .withOverflow(new StorageClass.Overflow("standard", 80))
+            .withUsers(List.of("ann"));
+    var saved = call(PUT_STORAGE_CLASS, new PutStorageClass(wanted));
+    assertThat(saved).isEqualTo(wanted.withVersion(1));
+    assertThat(call(LIST_STORAGE_CLASSES, new ListStorageClasses()).classes())
+        .containsExactly(saved);
+    assertFails(PUT_STORAGE_CLASS, new PutStorageClass(wanted), "PRECONDITION_FAILED");
+
+    assertFails(
+        UPDATE_BUCKET,
+        UpdateBucket.ofStorageClass(bucket, "slow"),
+        "INVALID_REQUEST storage-class");
+    call(UPDATE_BUCKET, UpdateBucket.ofStorageClass(bucket, "ONEZONE_IA"));
+    assertThat(call(GET_BUCKET, new GetBucket(bucket)).storageClass()).isEqualTo("fast");
+    var remove = new RemoveStorageClass("FAST");
+    assertFails(REMOVE_STORAGE_CLASS, remove, "CONFLICT storage-class");
+    assertThat(call(UPDATE_BUCKET, UpdateBucket.ofStorageClass(bucket, "standard")).storageClass())
+        .isEqualTo(StorageClass.STANDARD);
+
+    var segments = segments().stream().map(segment -> segment.withStorageClass("fast")).toList();
+    call(
+        COMMIT_OBJECT,
+        CatalogFixture.commitRequest(session, bucket, "k", WritePrecondition.NONE, segments));
+    assertThat(call(FIND_OBJECT, new FindObject(bucket, "k", null)).segments()).isEqualTo(segments);
+    assertThat(call(HEAD_OBJECT, new HeadObject(bucket, "k", null)).info().headers())
+        .containsEntry(StoredHeaders.STORAGE_CLASS, "fast");
+    assertFails(REMOVE_STORAGE_CLASS, remove, "CONFLICT storage-class");
+
+    delete("k", null);
+    call(REMOVE_STORAGE_CLASS, remove);
+    assertFails(REMOVE_STORAGE_CLASS, remove, "NOT_FOUND storage-class");
+    assertThat(call(LIST_STORAGE_CLASSES, new ListStorageClasses()).classes()).isEmpty();
   }
 
   @Test

@@ -31,6 +31,7 @@ import io.kintsugi.contract.tree.CatalogTreeContract.LoadedTrees;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.testing.FakeCatalogStorageClasses;
 import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.List;
@@ -40,6 +41,7 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /// An in-memory fake of the catalog's origin definitions, drains, policies and health overrides.
 final class OriginFakeRegistry {
+  public final FakeCatalogStorageClasses storageClasses = new FakeCatalogStorageClasses(_ -> false);
   volatile List<CatalogContract.Bucket> buckets = List.of();
 
   /// The last record of each origin. It is listed only with `listsRecords`.
@@ -90,6 +92,7 @@ final class OriginFakeRegistry {
         CatalogTreeContract.LOAD_TREES,
         _ -> Future.succeededFuture(new LoadedTrees(List.of(), List.of())));
     bus.handle(CatalogRegistryContract.DROP_ORIGIN, this::drop);
+    storageClasses.register(bus);
     bus.handle(CatalogRegistryContract.LIST_DRAINS, _ -> Future.succeededFuture(drains()));
     bus.handle(CatalogRegistryContract.SAVE_DRAIN, this::save);
     bus.handle(

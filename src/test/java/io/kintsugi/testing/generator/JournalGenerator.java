@@ -234,6 +234,7 @@ final class JournalGenerator {
         HEX.formatHex(write.footerDigest()),
         digests,
         write.shardBytes(),
-        locations);
+        locations,
+        null);
   }
 }

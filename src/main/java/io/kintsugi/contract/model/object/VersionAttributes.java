@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /// The names of the attributes of an object version, and their form in a shard footer. The names
 /// are stored in the journal and in footers and must never change.
@@ -22,6 +23,10 @@ public final class VersionAttributes {
   /// Is 1 for a version that a restore has copied, or a delete marker that it has undone. It turns
   /// to 0 when the copy is deleted.
   public static final String COVERED = "covered";
+
+  /// The storage class that the write of a version has assigned to it. It only starts the column
+  /// `version.storage_class`, and does not follow later assignments.
+  public static final String STORAGE_CLASS = "storage-class";
 
   /// Followed by the key of a tag.
   public static final String TAG_PREFIX = "tag:";
@@ -74,6 +79,10 @@ public final class VersionAttributes {
     var merged = new HashMap<>(info.headers());
     info.attributes().forEach((name, value) -> merged.put(FOOTER_PREFIX + name, value));
     return merged;
+  }
+
+  public static @Nullable String findInFooter(Map<String, String> footerHeaders, String name) {
+    return footerHeaders.get(FOOTER_PREFIX + name);
   }
 
   /// Reverses [#toFooterHeaders] for metadata whose headers were taken from a footer. Only the last

@@ -13,6 +13,7 @@ import java.util.List;
 /// @param footerSha256 the hex digest of the footer, which is identical in all shards
 /// @param shardSha256 the hex digest of each shard's header and blocks, by shard index
 /// @param shardBytes the size of each shard file
+/// @param storageClass the class in which it was written
 public record Segment(
     int ordinal,
     String writeId,
@@ -23,10 +24,52 @@ public record Segment(
     String footerSha256,
     List<String> shardSha256,
     long shardBytes,
-    List<ShardLocation> locations) {
+    List<ShardLocation> locations,
+    String storageClass) {
   public Segment {
     shardSha256 = List.copyOf(shardSha256);
     locations = List.copyOf(locations);
+  }
+
+  /// Describes a segment in the class STANDARD.
+  public Segment(
+      int ordinal,
+      String writeId,
+      long offset,
+      long sizeBytes,
+      ErasureLayout layout,
+      int footerBytes,
+      String footerSha256,
+      List<String> shardSha256,
+      long shardBytes,
+      List<ShardLocation> locations) {
+    this(
+        ordinal,
+        writeId,
+        offset,
+        sizeBytes,
+        layout,
+        footerBytes,
+        footerSha256,
+        shardSha256,
+        shardBytes,
+        locations,
+        StorageClass.STANDARD);
+  }
+
+  public Segment withStorageClass(String newClass) {
+    return new Segment(
+        ordinal,
+        writeId,
+        offset,
+        sizeBytes,
+        layout,
+        footerBytes,
+        footerSha256,
+        shardSha256,
+        shardBytes,
+        locations,
+        newClass);
   }
 
   public Segment withLocations(List<ShardLocation> newLocations) {
@@ -40,6 +83,7 @@ public record Segment(
         footerSha256,
         shardSha256,
         shardBytes,
-        newLocations);
+        newLocations,
+        storageClass);
   }
 }

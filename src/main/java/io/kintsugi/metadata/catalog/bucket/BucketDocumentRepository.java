@@ -207,6 +207,7 @@ public final class BucketDocumentRepository {
                AND strpos(',' || split_part(content, ';', 2), ',' || $1 || '=') > 0
             UNION ALL SELECT 'the notification target ' || name FROM notification_target
              WHERE $1 = ANY (users)
+            UNION ALL SELECT 'the storage class ' || name FROM storage_class WHERE $1 = ANY (users)
             UNION ALL SELECT 'the ACL of object ' || key FROM version
              WHERE (deleted_seq IS NULL OR retained) AND attributes ->> 'owner' IS DISTINCT FROM $1
                AND strpos(',' || (attributes ->> 'acl'), ',' || $1 || '=') > 0

@@ -296,12 +296,15 @@ public final class BucketRepository {
     var layout = request.layout();
     var quota = request.quota();
     var softDelete = request.softDelete();
+    var storageClass = request.storageClass();
     // A change of versioning or soft delete waits for running commits, so that no change after it
     // was made under the old mode. A replay relies on that.
     var lock =
         request.versioning() == null && softDelete == null ? "FOR NO KEY UPDATE" : "FOR UPDATE";
     // A deleted bucket may need another layout or more time. No S3 request sets either.
-    var where = whereNamed(softDelete == null ? layout != null : softDelete.seconds() > 0);
+    var where =
+        whereNamed(
+            softDelete == null ? layout != null || storageClass != null : softDelete.seconds() > 0);
     return db.inTransaction(tx -> {
       AdvisoryLocks.lockExclusive(tx, requireStorableName(request.name()));
       // The other settings are each site's own.
@@ -309,8 +312,13 @@ public final class BucketRepository {
           quota == null && request.versioning() == null && request.bucketClass() == null
               ? Future.succeededFuture()
               : SiteWriteFence.pass(tx, request.name(), /* byReplication= */ false);
+      Future<String> resolvedClass =
+          storageClass == null
+              ? Future.succeededFuture()
+              : StorageClassRepository.lockAndResolve(tx, storageClass);
       return Database.run(tx, "SELECT " + COLUMNS + " FROM bucket" + where + lock, request.name())
           .compose(rows -> passed.map(rows))
+          .compose(rows -> resolvedClass.map(rows))
           .compose(rows ->
               rows.size() == 0 && (quota != null || softDelete != null)
                   ? rejectTree(tx, request).map(rows)
@@ -322,7 +330,8 @@ public final class BucketRepository {
           .compose(rows -> {
             var row = requireRow(rows, request.name());
             var bucket = toBucket(row);
-            var settings = toSettings(row).updatedBy(request);
+            var settings =
+                toSettings(row).updatedBy(request).withStorageClass(resolvedClass.result());
             requireVersion(bucket.version(), request);
             BucketValidator.requireProtectionKept(bucket, request, topology);
             BucketValidator.requireRetainedKept(bucket, softDelete);
@@ -452,7 +461,8 @@ public final class BucketRepository {
             : null,
         row.getValue("deleted_seq") instanceof Long seq
             ? new BucketDeletion(seq, row.getOffsetDateTime("deleted_at").toInstant())
-            : null);
+            : null,
+        settings.storageClass());
   }
 
   private static @Nullable String toWarning(Row row, ErasureLayout layout) {

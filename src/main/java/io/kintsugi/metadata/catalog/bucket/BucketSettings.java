@@ -5,6 +5,7 @@ import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.bucket.LayoutMode;
 import io.kintsugi.contract.model.bucket.RemoteWritePolicy;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.vertx.core.json.JsonObject;
 import java.util.Map;
 import java.util.TreeMap;
@@ -18,6 +19,7 @@ record BucketSettings(Map<String, String> values) {
   private static final String ON_SHORTAGE = "on_shortage";
   private static final String REMOTE_WRITES = "remote_writes";
   private static final String REMOTE_BACKLOG_BYTES = "remote_backlog_bytes";
+  private static final String STORAGE_CLASS = "storage_class";
 
   static BucketSettings parse(String json) {
     var values = new TreeMap<String, String>();
@@ -39,6 +41,20 @@ record BucketSettings(Map<String, String> values) {
         .with(ON_SHORTAGE, request.onShortage())
         .with(REMOTE_WRITES, remote == null ? null : remote.mode())
         .with(REMOTE_BACKLOG_BYTES, remote == null ? null : remote.maxBacklogBytes());
+  }
+
+  /// Takes a name as it is stored, or null to keep the class.
+  BucketSettings withStorageClass(@Nullable String name) {
+    if (!StorageClass.STANDARD.equals(name)) {
+      return with(STORAGE_CLASS, name);
+    }
+    var next = new TreeMap<>(values);
+    next.remove(STORAGE_CLASS);
+    return new BucketSettings(next);
+  }
+
+  String storageClass() {
+    return values.getOrDefault(STORAGE_CLASS, StorageClass.STANDARD);
   }
 
   /// A null value changes nothing.

@@ -37,6 +37,7 @@ public final class CatalogBucketHandlers {
     dispatcher.handle(SiteBucketContract.SET_REPLICA_SOFT_DELETE, CHECK_FENCE, softDelete::set);
     registerBuckets(dispatcher, buckets, softDelete, publicAcls);
     new SiteBucketRepository(dispatcher, databases.general(), buckets).register();
+    StorageClassRepository.register(dispatcher, databases);
     var userQuotas = new UserQuotaRepository(databases.general());
     dispatcher.handle(CatalogContract.SET_USER_QUOTA, JOURNAL_SYNC, userQuotas::set);
     dispatcher.handle(CatalogContract.LIST_USER_QUOTAS, IGNORE_FENCE, userQuotas::list);
@@ -89,7 +90,9 @@ public final class CatalogBucketHandlers {
                 .apply(request)
                 .onSuccess(bucket -> {
                   rate.invalidate(bucket.name());
-                  if (request.layout() != null || request.strategy() != null) {
+                  if (request.layout() != null
+                      || request.strategy() != null
+                      || request.storageClass() != null) {
                     dispatcher.env().bus().publish(CatalogContract.LAYOUT_CHANGED, bucket);
                   }
                 }));

@@ -54,11 +54,12 @@ public final class ChangeSequencer {
       , inserted AS (
         INSERT INTO version (version_id, bucket_id, key, size_bytes, etag, content_type, headers,
                              metadata, created, segments, part_sizes, marker, null_version, seq,
-                             attributes, committed, data_id)
+                             attributes, committed, data_id, storage_class)
         SELECT u.version_id, u.bucket_id, u.key, u.size_bytes, u.etag, u.content_type,
                u.headers::jsonb, u.metadata::jsonb, u.created, u.segments,
                u.part_sizes::bigint[], u.marker, u.null_version, base + u.i, u.attributes::jsonb,
-               now(), u.data_id
+               now(), u.data_id,
+               CASE WHEN u.data_id IS NULL THEN u.attributes::jsonb ->> 'storage-class' END
           FROM allocated, unnest($5::uuid[], $6::int[], $7::text[], $8::bigint[], $9::text[],
                             $10::text[], $11::text[], $12::text[], $13::timestamptz[],
                             $14::int[], $15::text[], $16::bool[], $17::bool[], $18::int[],

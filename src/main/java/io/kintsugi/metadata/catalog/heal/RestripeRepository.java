@@ -357,6 +357,7 @@ public final class RestripeRepository {
         segment.footerSha256(),
         segment.shardSha256(),
         segment.shardBytes(),
-        segment.locations());
+        segment.locations(),
+        segment.storageClass());
   }
 }

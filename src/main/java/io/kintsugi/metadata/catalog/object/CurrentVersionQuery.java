@@ -21,6 +21,7 @@ final class CurrentVersionQuery {
   private static final String TEMPLATE =
       "SELECT u.n, b.bucket_id, b.versioning, "
           + ObjectRowMapper.COLUMNS_WITHOUT_PARTS
+          + ObjectRowMapper.REPORTED_CLASS
           + ", %s, CASE WHEN o.current_id IS NULL THEN NOT require_key(b.bucket_id, u.key)"
           + " ELSE (v.version_id, v.bucket_id, v.key, b.name)"
           + " IS DISTINCT FROM (o.current_id, b.bucket_id, u.key, $1) END AS version_lost"

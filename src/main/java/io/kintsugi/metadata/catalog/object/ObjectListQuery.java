@@ -36,9 +36,7 @@ public final class ObjectListQuery {
       SELECT key, version_id, size_bytes, etag, created, false AS common,
              bucket_id IS DISTINCT FROM (SELECT bucket_id FROM bucket WHERE name = $1)
                AS misdirected,
-             (SELECT v.headers ->> 'x-amz-storage-class' FROM version v
-               WHERE v.version_id = object.version_id
-                 AND v.headers ->> 'x-amz-storage-class' IS NOT NULL) AS storage_class,
+             %s AS storage_class,
              (SELECT v.attributes ->> 'owner' FROM version v
                WHERE v.version_id = object.version_id
                  AND v.attributes ->> 'owner' IS NOT NULL) AS owner
@@ -55,7 +53,8 @@ public final class ObjectListQuery {
          ORDER BY key LIMIT $4) expected
        WHERE key NOT IN (SELECT key FROM page)
        ORDER BY key LIMIT $4
-      """;
+      """
+          .formatted(storageClassOf("object.version_id"));
 
   /// The bound of the step after `walk`, which skips the keys under a common prefix.
   static final String NEXT_BOUND =
@@ -93,15 +92,16 @@ public final class ObjectListQuery {
                   ELSE left(key, length($5) + at + length($6) - 1) END AS key,
              version_id, size_bytes, etag, created, at > 0 AS common,
              bucket_id IS DISTINCT FROM (SELECT bucket_id FROM b) AS misdirected,
-             (SELECT v.headers ->> 'x-amz-storage-class' FROM version v
-               WHERE at = 0 AND v.version_id = walk.version_id
-                 AND v.headers ->> 'x-amz-storage-class' IS NOT NULL) AS storage_class,
+             CASE WHEN at = 0 THEN %s END AS storage_class,
              (SELECT v.attributes ->> 'owner' FROM version v
                WHERE at = 0 AND v.version_id = walk.version_id
                  AND v.attributes ->> 'owner' IS NOT NULL) AS owner
         FROM walk ORDER BY n
       """
-          .formatted(STEP.formatted("$2::text"), STEP.formatted(NEXT_BOUND));
+          .formatted(
+              STEP.formatted("$2::text"),
+              STEP.formatted(NEXT_BOUND),
+              storageClassOf("walk.version_id"));
 
   private static final String FIND_BUCKET =
       "SELECT FROM bucket WHERE name = $1 AND require_bucket($1)";
@@ -110,6 +110,14 @@ public final class ObjectListQuery {
 
   public ObjectListQuery(Database db) {
     this.db = db;
+  }
+
+  private static String storageClassOf(String versionId) {
+    var label =
+        "(SELECT v.headers ->> 'x-amz-storage-class' FROM version v WHERE v.version_id = "
+            + versionId
+            + " AND v.headers ->> 'x-amz-storage-class' IS NOT NULL)";
+    return SegmentSql.reportedClass(versionId, label);
   }
 
   public Future<ObjectPage> list(ListObjects request) {

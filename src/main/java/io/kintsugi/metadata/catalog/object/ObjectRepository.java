@@ -31,9 +31,12 @@ import org.jspecify.annotations.Nullable;
 
 /// Looks up object versions and their segments for reads.
 public final class ObjectRepository {
+  private static final String COLUMNS =
+      ObjectRowMapper.VERSION_COLUMNS + ObjectRowMapper.REPORTED_CLASS;
+
   private static final String FIND_CURRENT =
       "SELECT b.bucket_id, b.versioning, "
-          + ObjectRowMapper.VERSION_COLUMNS
+          + COLUMNS
           + " FROM bucket b"
           + " LEFT JOIN object o ON o.bucket_id = b.bucket_id AND o.key = $2"
           + " LEFT JOIN version v ON v.version_id = o.version_id WHERE b.name = $1"
@@ -41,7 +44,7 @@ public final class ObjectRepository {
 
   private static final String FIND_BY_ID =
       "SELECT b.bucket_id, b.versioning, "
-          + ObjectRowMapper.VERSION_COLUMNS
+          + COLUMNS
           + " FROM bucket b LEFT JOIN version v ON v.version_id = $3 AND v.key = $2"
           + " AND v.bucket_id = b.bucket_id AND v.deleted_seq IS NULL WHERE b.name = $1";
 
@@ -61,7 +64,7 @@ public final class ObjectRepository {
           SELECT FROM segment WHERE owner_id = $1 AND owner_id <> write_id AND NOT retired AND NOT restriped))
         LEFT JOIN bucket b ON b.bucket_id = v.bucket_id
       """
-          .formatted(ObjectRowMapper.VERSION_COLUMNS);
+          .formatted(COLUMNS);
 
   private static final String FIND_KEPT =
       FIND_BY_ID.replace(
@@ -71,7 +74,7 @@ public final class ObjectRepository {
 
   private static final String FIND_NULL_VERSION =
       "SELECT b.bucket_id, b.versioning, "
-          + ObjectRowMapper.VERSION_COLUMNS
+          + COLUMNS
           + " FROM bucket b LEFT JOIN LATERAL ("
           + "SELECT c.* FROM object o JOIN version c USING (version_id)"
           + " WHERE o.bucket_id = b.bucket_id AND o.key = $2 AND o.null_version"
@@ -153,7 +156,7 @@ public final class ObjectRepository {
 
   /// @param segment a segment as large as the version, or null
   private Future<ObjectEntry> toEntry(FindObject request, Row row, @Nullable Segment segment) {
-    var info = ObjectRowMapper.toObjectInfo(row);
+    var info = ObjectRowMapper.toReportedInfo(row);
     // Ciphertext is longer than the version, so it may continue in another segment.
     var segments =
         segment == null || EncryptionMetadata.isEncrypted(info.headers())
@@ -221,7 +224,7 @@ public final class ObjectRepository {
         request.versionId() == null && SqlIds.isStorable(bucket) && SqlIds.isStorable(key)
             ? findCurrentHead(bucket, key)
             : findVersion(bucket, key, request.versionId());
-    return found.map(row -> toHead(bucket, row, ObjectRowMapper.toObjectInfo(row)));
+    return found.map(row -> toHead(bucket, row, ObjectRowMapper.toReportedInfo(row)));
   }
 
   private Future<Row> findCurrentHead(String bucket, String key) {

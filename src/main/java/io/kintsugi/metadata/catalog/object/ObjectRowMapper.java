@@ -14,6 +14,7 @@ import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.model.bucket.ObjectLockConfiguration;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.model.object.StoredHeaders;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.AdvisoryLocks;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
@@ -34,6 +35,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.stream.Stream;
@@ -47,6 +49,12 @@ public final class ObjectRowMapper {
           + " v.created, v.key, v.marker, v.null_version, v.attributes, v.data_id";
 
   static final String VERSION_COLUMNS = COLUMNS_WITHOUT_PARTS + ", v.part_sizes";
+
+  /// The storage class that clients see for version `v`. See [#toReportedInfo].
+  static final String REPORTED_CLASS =
+      ", "
+          + SegmentSql.reportedClass("v.version_id", "v.headers ->> 'x-amz-storage-class'")
+          + " AS reported_class";
 
   /// The id that version `v` had at its source. Null versions are not indexed by it, so a lookup
   /// must continue with the comparison.
@@ -321,6 +329,18 @@ public final class ObjectRowMapper {
         toStringMap(row.getJsonObject("metadata")),
         row.getOffsetDateTime("created").toInstant(),
         toStringMap(row.getJsonObject("attributes")));
+  }
+
+  /// Maps a row with [#REPORTED_CLASS], which takes the place of the stored header.
+  static ObjectInfo toReportedInfo(Row row) {
+    var info = toObjectInfo(row);
+    var reported = row.getString("reported_class");
+    if (Objects.equals(reported, info.headers().get(StoredHeaders.STORAGE_CLASS))) {
+      return info;
+    }
+    var headers = new HashMap<>(info.headers());
+    headers.compute(StoredHeaders.STORAGE_CLASS, (_, _) -> reported);
+    return info.withHeaders(headers);
   }
 
   public static Map<String, String> toStringMap(JsonObject json) {

@@ -37,7 +37,7 @@ public final class SegmentRowMapper {
   /// Columns of a segment `s`.
   static final String SEGMENT_COLUMNS =
       "s.write_id, s.owner_id, s.ordinal, s.at_offset, s.size_bytes, s.k, s.m, s.footer_bytes,"
-          + " s.footer_sha256, s.shard_sha256, s.shard_bytes";
+          + " s.footer_sha256, s.shard_sha256, s.shard_bytes, s.storage_class AS segment_class";
 
   /// Columns of a segment `s` and one of its locations `l`.
   public static final String COLUMNS =
@@ -76,12 +76,13 @@ public final class SegmentRowMapper {
   private static final String INSERT_SEGMENTS =
       """
       INSERT INTO segment (write_id, owner_id, partition_id, ordinal, at_offset, size_bytes, k, m,
-                           footer_bytes, footer_sha256, shard_sha256, shard_bytes, packed, created)
-      SELECT w, o, p, i, a, s, k, m, fb, fh, sh, sb, packed, coalesce(created, now())
+                           footer_bytes, footer_sha256, shard_sha256, shard_bytes, packed, created,
+                           storage_class)
+      SELECT w, o, p, i, a, s, k, m, fb, fh, sh, sb, packed, coalesce(created, now()), class
                FROM unnest($1::uuid[], $2::uuid[], $3::int[], $4::int[], $5::bigint[],
                            $6::bigint[], $7::int[], $8::int[], $9::int[], $10::bytea[],
-                           $11::bytea[], $12::bigint[], $13::bool[], $14::timestamptz[])
-                 AS u(w, o, p, i, a, s, k, m, fb, fh, sh, sb, packed, created)
+                           $11::bytea[], $12::bigint[], $13::bool[], $14::timestamptz[], $15::text[])
+                 AS u(w, o, p, i, a, s, k, m, fb, fh, sh, sb, packed, created, class)
       """;
 
   private static final String INSERT_LOCATIONS =
@@ -98,7 +99,7 @@ public final class SegmentRowMapper {
 
   private final UnnestParameters segments =
       new UnnestParameters(
-          ID, ID, INT, INT, LONG, LONG, INT, INT, INT, BYTES, BYTES, LONG, BOOL, TIME);
+          ID, ID, INT, INT, LONG, LONG, INT, INT, INT, BYTES, BYTES, LONG, BOOL, TIME, TEXT);
   private final UnnestParameters locations =
       new UnnestParameters(ID, INT, ID, TEXT, TEXT, LONG, TEXT, LONG, BOOL);
 
@@ -124,7 +125,8 @@ public final class SegmentRowMapper {
           Buffer.buffer(HEX.parseHex(String.join("", segment.shardSha256()))),
           segment.shardBytes(),
           isPacked(segment),
-          created);
+          created,
+          segment.storageClass());
       for (var location : segment.locations()) {
         var packed = location.packed();
         locations.add(
@@ -254,7 +256,8 @@ public final class SegmentRowMapper {
         HEX.formatHex(row.getBuffer("footer_sha256").getBytes()),
         shardSha256,
         row.getLong("shard_bytes"),
-        locations);
+        locations,
+        row.getString("segment_class"));
   }
 
   private static ShardLocation toLocation(Row row) {

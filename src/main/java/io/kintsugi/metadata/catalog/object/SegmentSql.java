@@ -26,5 +26,13 @@ public final class SegmentSql {
         .formatted(versionId);
   }
 
+  /// Returns SQL for the storage class that clients see for a version, or null for STANDARD.
+  ///
+  /// @param label SQL for its stored header, which is all that a store without classes reads
+  public static String reportedClass(String versionId, String label) {
+    return "CASE WHEN (SELECT min(name) FROM storage_class) IS NULL THEN %s ELSE reported_class(%s) END"
+        .formatted(label, versionId);
+  }
+
   private SegmentSql() {}
 }

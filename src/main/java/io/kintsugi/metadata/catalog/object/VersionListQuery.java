@@ -72,7 +72,7 @@ public final class VersionListQuery {
                       ELSE left(w.key, length($5) + w.at + length($6) - 1) END AS key,
                  w.at > 0 AS common, v.version_id, v.version_id = w.version_id AS latest, v.marker,
                  v.null_version, v.size_bytes, v.etag, v.created,
-                 v.headers ->> 'x-amz-storage-class' AS storage_class,
+                 %4$s AS storage_class,
                  v.attributes ->> 'owner' AS owner, v.attributes ->> 'import:id' AS imported_id,
                  w.bucket_id IS DISTINCT FROM (SELECT bucket_id FROM b) OR w.at = 0
                    AND (v.bucket_id, v.key) IS DISTINCT FROM (w.bucket_id, w.key) AS misdirected
@@ -93,7 +93,10 @@ public final class VersionListQuery {
            ORDER BY w.n, v.seq DESC LIMIT $4
           """
               .formatted(
-                  COLUMNS, OLDER_VERSIONS, "seq" + ", NULL".repeat(COLUMNS.split(",").length - 1));
+                  COLUMNS,
+                  OLDER_VERSIONS,
+                  "seq" + ", NULL".repeat(COLUMNS.split(",").length - 1),
+                  SegmentSql.reportedClass("v.version_id", "v.headers ->> 'x-amz-storage-class'"));
 
   /// Finds the sequence number of a version, even a deleted one.
   private static final String SEQ =

@@ -50,10 +50,11 @@ final class VersionReplayer {
       WITH inserted AS (
         INSERT INTO version (bucket_id, key, seq, version_id, size_bytes, etag, content_type,
                              headers, metadata, created, segments, part_sizes, marker,
-                             null_version, attributes, committed, data_id)
+                             null_version, attributes, committed, data_id, storage_class)
         SELECT b.bucket_id, u.key, u.seq, u.version_id, u.size_bytes, u.etag, u.content_type,
                u.headers::jsonb, u.metadata::jsonb, u.created, u.segments,
-               u.part_sizes::bigint[], u.marker, u.null_version, u.attributes::jsonb, u.at, u.data_id
+               u.part_sizes::bigint[], u.marker, u.null_version, u.attributes::jsonb, u.at, u.data_id,
+               CASE WHEN u.data_id IS NULL THEN u.attributes::jsonb ->> 'storage-class' END
           FROM unnest($1::text[], $2::text[], $3::bigint[], $4::uuid[], $5::bigint[], $6::text[],
                       $7::text[], $8::text[], $9::text[], $10::timestamptz[], $11::int[],
                       $12::text[], $13::bool[], $14::bool[], $15::text[], $16::timestamptz[], $17::uuid[])

@@ -123,7 +123,8 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
                 bucket.strategy(),
                 draft(target.writeId(), layout).layout().shardFileBytes(ESTIMATED_FOOTER_BYTES),
                 placementSeed)
-            .withGroupLimit(GroupLimit.ofNewSegment(targetLayout.m()));
+            .withGroupLimit(GroupLimit.ofNewSegment(targetLayout.m()))
+            .withStorageClass(bucket.storageClass());
     return context
         .env()
         .bus()
@@ -215,7 +216,8 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
         .compose(segment ->
             first.hasQuorum()
                 ? Future.succeededFuture(segment)
-                : copy(segment, first.lostOrigins()).compose(_ -> writer().finish(etag, partMd5)));
+                : copy(segment, first.lostOrigins()).compose(_ -> writer().finish(etag, partMd5)))
+        .map(segment -> segment.withStorageClass(bucket.storageClass()));
   }
 
   /// Passes the data of the segment to a new writer.

@@ -1,5 +1,6 @@
 package io.kintsugi.storage.object.write;
 
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.GroupLimit;
 import io.kintsugi.contract.origin.OriginContract.Placement;
@@ -30,7 +31,7 @@ public final class PackPlacementCache {
   private final Map<PlacementKey, Future<Placement>> pendingRequests = new HashMap<>();
   private final Map<String, Long> avoidedUntilNanos = new HashMap<>();
 
-  private record PlacementKey(PlacementStrategy strategy, int count) {}
+  private record PlacementKey(String storageClass, PlacementStrategy strategy, int count) {}
 
   private static final class CachedPlacement {
     private final Placement placement;
@@ -48,9 +49,9 @@ public final class PackPlacementCache {
     env.bus().subscribe(OriginContract.ORIGIN_CHANGED, _ -> entries.clear());
   }
 
-  /// Returns `count` origins, or fewer if not enough are writable.
-  Future<Placement> select(PlacementStrategy strategy, int count, long shardBytes) {
-    var key = new PlacementKey(strategy, count);
+  /// Returns `count` origins of the bucket's storage class, or fewer if not enough are writable.
+  Future<Placement> select(Bucket bucket, int count, long shardBytes) {
+    var key = new PlacementKey(bucket.storageClass(), bucket.strategy(), count);
     long window = env.clock().instant().toEpochMilli() / WINDOW_MILLIS;
     var entry = entries.get(key);
     if (entry == null || entry.window != window) {
@@ -64,8 +65,9 @@ public final class PackPlacementCache {
   }
 
   /// Bypasses the cache, because the placement depends on the object key.
-  Future<Placement> selectByKey(PlacementStrategy strategy, int count, long placementHash) {
-    return requestPlacement(new PlacementKey(strategy, count), placementHash);
+  Future<Placement> selectByKey(Bucket bucket, int count, long placementHash) {
+    return requestPlacement(
+        new PlacementKey(bucket.storageClass(), bucket.strategy(), count), placementHash);
   }
 
   void avoid(String originId) {
@@ -118,7 +120,8 @@ public final class PackPlacementCache {
                 spread,
                 0L,
                 null,
-                GroupLimit.ofNewSegment(key.count() - 1)));
+                GroupLimit.ofNewSegment(key.count() - 1),
+                key.storageClass()));
   }
 
   private void store(PlacementKey key, Placement placement, long window) {

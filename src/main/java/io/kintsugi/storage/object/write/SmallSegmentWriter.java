@@ -55,6 +55,7 @@ public final class SmallSegmentWriter implements SegmentSink {
   /// Creates a writer for a replicated segment of at most one block.
   ///
   /// @param targetManifest specifies the maximum number of replicas
+  /// @param bucket has the storage class in which the segment is written
   /// @param placementHash used if the bucket places by key
   /// @param quorum the minimum number of durable replicas, if above the normal write quorum
   public SmallSegmentWriter(
@@ -141,8 +142,8 @@ public final class SmallSegmentWriter implements SegmentSink {
     int replicaCount = targetManifest.geometry().n();
     var placements = context.packPlacements();
     return RedundancyPolicy.of(bucket).isPlacedByKey()
-        ? placements.selectByKey(bucket.strategy(), replicaCount, placementHash)
-        : placements.select(bucket.strategy(), replicaCount, recordBytes());
+        ? placements.selectByKey(bucket, replicaCount, placementHash)
+        : placements.select(bucket, replicaCount, recordBytes());
   }
 
   /// Returns whether the next attempt would find this many other origins.
@@ -257,7 +258,8 @@ public final class SmallSegmentWriter implements SegmentSink {
         replicas.shards().footerSha256(),
         replicas.shards().shardSha256(),
         replicas.header().fileBytes(),
-        sent.locations());
+        sent.locations(),
+        bucket.storageClass());
   }
 
   @Override

@@ -74,7 +74,7 @@ final class WriteAttempt {
   }
 
   private Future<Bucket> findBucket() {
-    return services.buckets().get(job.bucket());
+    return services.buckets().getInClass(job.bucket(), job.assignedClass());
   }
 
   private Future<Bucket> reserveQuota(Bucket found) {

@@ -4,6 +4,7 @@ import io.kintsugi.common.encryption.DataKey;
 import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.model.checksum.ChecksumAlgorithm;
 import io.kintsugi.contract.model.object.ChecksumScheme;
+import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.core.format.PartialManifest.Attributes;
 import io.kintsugi.core.format.PartialManifest.Upload;
 import java.time.Instant;
@@ -26,6 +27,11 @@ public record WriteJob(
     long extraEntries) {
   boolean isPart() {
     return upload != null;
+  }
+
+  /// Returns the storage class that the write or its upload asks for, or null for the bucket's.
+  @Nullable String assignedClass() {
+    return VersionAttributes.findInFooter(attributes.headers(), VersionAttributes.STORAGE_CLASS);
   }
 
   /// Returns the checksum algorithm that a part has from its upload, if any.

@@ -1,6 +1,7 @@
 package io.kintsugi.storage.origin.placement;
 
 import io.kintsugi.common.placement.PoolTopology;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
@@ -25,6 +26,8 @@ import org.jspecify.annotations.Nullable;
 /// [PlacementRanking] orders the eligible origins. Each placement group of the [PoolTopology] takes
 /// at most `m` shards, and [GroupSpreader] spreads the shards over failure domains, zones and
 /// nodes. Origins that cannot flush are used last.
+///
+/// The origins of the requested storage class are treated as if they were the whole pool.
 ///
 /// Remote origins come last in shard order, so they hold parity. They get a shard only if local
 /// origins hold `k + 1` or have run out.
@@ -87,14 +90,15 @@ public final class PlacementPolicy {
 
   /// @param useStalled whether stalled origins are eligible too
   static Decision decide(
-      List<OriginState> origins,
+      List<OriginState> allOrigins,
       Map<String, OriginDefinition> definitions,
       PoolConfig pool,
       PlacementRequest request,
       PlacementStrategy strategy,
       boolean useStalled) {
+    var origins = StorageClasses.originsOf(request.storageClass(), allOrigins);
     var candidates = new ArrayList<Candidate>();
-    var usedDomains = avoidedDomains(origins, request);
+    var usedDomains = avoidedDomains(allOrigins, request);
     var eligible = new ArrayList<OriginState>();
     var unhealthy = new HashSet<String>();
     var fullDomains = new HashSet<String>();

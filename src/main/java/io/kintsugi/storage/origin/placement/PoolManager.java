@@ -2,6 +2,7 @@ package io.kintsugi.storage.origin.placement;
 
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.journal.StoredPolicyCodec;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract;
@@ -227,7 +228,7 @@ public final class PoolManager implements PoolChangeGuard.Placement {
     }
     return new Placement(
         decision.chosen(),
-        states.size(),
+        StorageClasses.originsOf(request.storageClass(), states).size(),
         decision.fullDomains(),
         strategy == PlacementStrategy.REPLICATED ? PoolConstraints.requiredAcks(config) : null,
         withStalled,

@@ -2,6 +2,8 @@ package io.kintsugi.storage.origin.registry;
 
 import io.kintsugi.common.filesystem.MountCheck;
 import io.kintsugi.common.placement.OriginHardware;
+import io.kintsugi.common.placement.StorageClassCache;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRows;
@@ -97,6 +99,7 @@ public final class OriginRegistry {
   private @Nullable Duration probeInterval;
   private final Set<String> configuredIds = new HashSet<>();
   private final OriginLocationGuard guard;
+  private final StorageClassCache storageClasses;
   private final HardwareTracker hardware = new HardwareTracker();
 
   /// For tests, in which directories and loopback ports stand in for disks and servers.
@@ -123,12 +126,28 @@ public final class OriginRegistry {
     this.cipher = new CredentialCipher(keys);
     this.hostFactory = hostFactory;
     this.guard = new OriginLocationGuard(config.access());
+    storageClasses = new StorageClassCache(env, this::onClassesChanged);
     this.onStateChanged =
         () -> {
           refreshKnownOrigins();
+          refreshClasses();
           refreshHardware();
           onStateChanged.run();
         };
+  }
+
+  public StorageClasses storageClasses() {
+    return storageClasses.current();
+  }
+
+  private void onClassesChanged() {
+    if (!entries.isEmpty()) {
+      onStateChanged.run();
+    }
+  }
+
+  private void refreshClasses() {
+    entries.forEach((id, entry) -> entry.setStorageClass(storageClasses().classOfOrigin(id)));
   }
 
   Collection<OriginRegistryEntry> entries() {
@@ -545,7 +564,7 @@ public final class OriginRegistry {
     var rows = bus.request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows());
     var definitions = bus.request(CatalogRegistryContract.LIST_DEFINITIONS, new ListDefinitions());
     var drains = bus.request(CatalogRegistryContract.LIST_DRAINS, new ListDrains(false));
-    return Future.all(rows, definitions, drains)
+    return Future.all(rows, definitions, drains, storageClasses.reload())
         .map(_ ->
             new StoredOrigins(
                 ids(rows.result(), false),

@@ -1,6 +1,7 @@
 package io.kintsugi.storage.origin.registry;
 
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.OriginReport;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginCapacityContract.OriginSpace;
@@ -42,6 +43,7 @@ final class OriginRegistryEntry {
   private @Nullable OriginDefinition peerDefinition;
 
   private @Nullable String hardware;
+  private String storageClass = StorageClass.STANDARD;
 
   /// Incremented on every deployment and undeployment.
   private int generation;
@@ -196,6 +198,10 @@ final class OriginRegistryEntry {
     hardware = value;
   }
 
+  void setStorageClass(String value) {
+    storageClass = value;
+  }
+
   @Nullable String reportedHardware() {
     var reported = reportedState();
     return reported == null ? null : reported.hardware();
@@ -292,7 +298,10 @@ final class OriginRegistryEntry {
     var definition = effectiveDefinition();
     var reported = reportedState();
     if (reported == null) {
-      return undeployedState(definition).withHost(owner, zone).withHardware(hardware);
+      return undeployedState(definition)
+          .withHost(owner, zone)
+          .withHardware(hardware)
+          .withStorageClass(storageClass);
     }
     long capacity = definition.capacityBytes();
     long total = capacity > 0 ? Math.min(capacity, reported.totalBytes()) : reported.totalBytes();
@@ -341,7 +350,8 @@ final class OriginRegistryEntry {
         zone,
         definition.remoteOverride(),
         reported.encrypted(),
-        hardware);
+        hardware,
+        storageClass);
   }
 
   /// Returns a detached copy with another definition and drain, to show the state they would give.
@@ -350,6 +360,7 @@ final class OriginRegistryEntry {
     copy.draining = newDraining;
     copy.usage = usage;
     copy.hardware = hardware;
+    copy.storageClass = storageClass;
     copy.owner = owner;
     copy.zone = zone;
     copy.hostedHere = hostedHere;
