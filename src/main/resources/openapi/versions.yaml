@@ -35,6 +35,33 @@ paths:
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/ObjectVersions"}}
 
+  /api/v1/buckets/{name}/usage:
+    parameters:
+      - {name: name, in: path, required: true, description: Bucket name, schema: {type: string}}
+    get:
+      operationId: getBucketUsage
+      summary: Add up the next 10,000 versions under a prefix, by folder
+      description: >-
+        Follow next until it is null. Keep the largest prefixes of all pages, and add up direct and
+        total. Requires s3:ListBucket and s3:ListBucketVersions for every key under the prefix.
+      tags: [objects]
+      x-permission: data:read
+      parameters:
+        - name: prefix
+          in: query
+          description: Only keys with this prefix
+          schema: {type: string, maxLength: 1024}
+        - name: after
+          in: query
+          description: The next value of the previous page
+          schema: {type: string}
+        - name: limit
+          in: query
+          description: How many of the largest prefixes to return
+          schema: {type: integer, minimum: 1, maximum: 1000, default: 20}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/PrefixUsagePage"}}
+
   /api/v1/buckets/{name}/object:
     parameters:
       - {name: name, in: path, required: true, description: Bucket name, schema: {type: string}}
@@ -162,6 +189,39 @@ components:
         next: {type: [string, "null"]}
         next_version: {type: [string, "null"]}
       required: [versions, common_prefixes, next, next_version]
+      additionalProperties: false
+
+    PrefixUsage:
+      type: object
+      properties:
+        prefix: {type: string, description: Absent in direct and total}
+        total_bytes: {type: integer}
+        current_bytes: {type: integer}
+        noncurrent_bytes: {type: integer}
+        retained_bytes: {type: [integer, "null"], description: Null and not counted unless the caller is an administrator}
+        shared_bytes:
+          type: [integer, "null"]
+          description: >-
+            The part of the total whose data is divided among several versions. Null unless the caller
+            may list the whole bucket; every version then counts in full.
+        versions: {type: integer, description: Without delete markers}
+      required: [total_bytes, current_bytes, noncurrent_bytes, retained_bytes, shared_bytes, versions]
+      additionalProperties: false
+
+    PrefixUsagePage:
+      type: object
+      properties:
+        prefixes:
+          type: array
+          description: The largest folders that end in this page, with their complete sums
+          items: {$ref: "#/components/schemas/PrefixUsage"}
+        unfinished:
+          description: The folder that continues in the next page, with its sums so far
+          oneOf: [{$ref: "#/components/schemas/PrefixUsage"}, {type: "null"}]
+        direct: {$ref: "#/components/schemas/PrefixUsage", description: The versions of this page that are in no folder}
+        total: {$ref: "#/components/schemas/PrefixUsage", description: All versions of this page}
+        next: {type: [string, "null"]}
+      required: [prefixes, unfinished, direct, total, next]
       additionalProperties: false
 
     ObjectDetails:

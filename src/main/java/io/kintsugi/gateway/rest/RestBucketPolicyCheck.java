@@ -104,6 +104,7 @@ final class RestBucketPolicyCheck {
           case "deleteBlock" -> onBlock(request, S3Action.DELETE_OBJECT);
           // The handlers decide, because the actions or their conditions depend on the body.
           case "getBucketRights",
+              "getBucketUsage",
               "readArchive",
               "readTreeArchive",
               "getTreeRights",

@@ -49,6 +49,7 @@ import io.kintsugi.gateway.rest.resource.object.ObjectDeletionResource;
 import io.kintsugi.gateway.rest.resource.object.ObjectMoveResource;
 import io.kintsugi.gateway.rest.resource.object.ObjectResource;
 import io.kintsugi.gateway.rest.resource.object.ObjectVersionResource;
+import io.kintsugi.gateway.rest.resource.object.PrefixUsageResource;
 import io.kintsugi.gateway.rest.resource.object.ShareLinkResource;
 import io.kintsugi.gateway.rest.resource.object.TreeContentResource;
 import io.kintsugi.gateway.rest.resource.object.UploadResource;
@@ -149,6 +150,7 @@ public final class RestVerticle extends FeatureVerticle<RestVerticle.Settings> {
     routes.addAll(new ObjectResource(env).routes());
     routes.addAll(new ArchiveResource(env).routes());
     routes.addAll(new ObjectVersionResource(env).routes());
+    routes.addAll(new PrefixUsageResource(env).routes());
     routes.addAll(new ObjectDeletionResource(env.bus()).routes());
     routes.addAll(new TreeResource(env).routes());
     routes.addAll(new TreeMaintenanceResource(env.bus()).routes());

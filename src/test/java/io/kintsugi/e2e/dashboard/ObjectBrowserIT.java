@@ -10,6 +10,7 @@ import io.kintsugi.e2e.support.NodeLogs;
 import io.kintsugi.e2e.support.NodeS3Client;
 import io.kintsugi.gateway.rest.OpenApiValidator;
 import io.kintsugi.gateway.rest.RestTestClient.Response;
+import io.kintsugi.tool.cli.CliResult;
 import io.vertx.core.json.JsonObject;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -150,6 +151,82 @@ class ObjectBrowserIT extends DashboardFixture {
     var box = "[aria-label='Select " + name + "']";
     browser.awaitText(box, "");
     browser.driver().findElement(By.cssSelector(box)).click();
+  }
+
+  @Test
+  void usageAddsUpAllPagesAndShowsOnlyWhatTheCallerMayList() throws Exception {
+    var base = "/api/v1/buckets/filled";
+    admin("PUT", base, json("{'soft_delete':'1d'}"));
+    put(base, "big/" + MARKUP + "/a", "x".repeat(70_000));
+    put(base, "big/private/a", "x".repeat(1_000));
+    put(base, "gone/a", "x".repeat(30_000));
+    admin("DELETE", base + "/content?key=gone/a", null);
+    put(base, "a/note", "x".repeat(5_000));
+    // More versions than a page has, in a folder that spans two pages.
+    new NodeDatabase(node.data())
+        .execute(
+            """
+            INSERT INTO version (version_id, bucket_id, key, seq, size_bytes, etag, headers, metadata,
+                                 created, segments, part_sizes, null_version, noncurrent, marker)
+            SELECT gen_random_uuid(), bucket_id, 'a/note', -n, 0, '', '{}', '{}', created, 0, '{}', false, true, true
+              FROM bucket, generate_series(1, 10000) n WHERE name = 'filled'
+            """);
+    var first = checked(adminToken, "GET", base + "/usage", null);
+    assertThat(first.getJsonObject("unfinished").getString("prefix")).isEqualTo("a/");
+
+    var usage =
+        CliResult.run(
+            Map.of("KINTSUGI_URL", node.httpUrl(), "KINTSUGI_TOKEN", adminToken),
+            "buckets",
+            "usage",
+            "filled",
+            "--limit",
+            "2");
+    assertThat(usage.out().replaceAll(" +", " "))
+        .containsSubsequence(
+            "big/ 71.0 kB 71.0 kB 0 B 0 B 0 B 2",
+            "gone/ 30.0 kB 0 B 0 B 30.0 kB 0 B 1",
+            "(other prefixes) 5.0 kB",
+            "(total) 106.0 kB");
+
+    open("buckets?bucket=filled");
+    browser.click("Usage");
+    browser.awaitText("#usage-state", "Counted 4 versions");
+    assertThat(textOf("#usage")).containsSubsequence("big/", "gone/", "a/", "Total", "106");
+    browser.assertAccessible();
+    browser.click("big/");
+    browser.awaitText("#usage", MARKUP);
+    assertPageWasNotReloadedOrTakenOver();
+
+    var underBig = "'StringLike':{'s3:prefix':'big/*'}";
+    var limited = createUser("una", statement("Allow", "ListBucket*", "filled", underBig));
+    var page = checked(limited, "GET", base + "/usage?prefix=big/", null);
+    assertThat(column(page, "prefixes", "prefix")).hasSize(2);
+    assertThat(page.getJsonObject("total").getMap())
+        .containsEntry("total_bytes", 71_000)
+        .containsEntry("retained_bytes", null)
+        .containsEntry("shared_bytes", null);
+    var mayList = statement("Allow", "ListBucket*", "filled", "");
+    var reader = createUser("ulf", mayList);
+    var rest = base + "/usage?after=" + first.getString("next");
+    assertThat(column(checked(reader, "GET", rest, null), "prefixes", "prefix"))
+        .containsExactly("big/", "a/");
+    var hidden = "'StringLike':{'s3:prefix':'big/private/*'}";
+    var denied =
+        createUser("udo", mayList + "," + statement("Deny", "ListBucket", "filled", hidden));
+    var currentOnly = createUser("uma", statement("Allow", "ListBucket", "filled", ""));
+    assertThat(
+            List.of(
+                call(limited, "GET", base + "/usage", null),
+                call(denied, "GET", base + "/usage?prefix=big/", null),
+                call(currentOnly, "GET", base + "/usage", null),
+                call(limited, "GET", rest + "&prefix=big/", null),
+                call(adminToken, "GET", base + "/usage?after=1.2", null),
+                call(adminToken, "GET", base + "/usage?prefix=%00", null),
+                call(adminToken, "GET", "/api/v1/buckets/absent/usage", null)))
+        .extracting(Response::status)
+        .containsExactly(403, 403, 403, 400, 400, 400, 404);
+    new NodeDatabase(node.data()).execute("DELETE FROM version WHERE seq < 0");
   }
 
   @Test

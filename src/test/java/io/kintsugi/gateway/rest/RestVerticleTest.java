@@ -260,7 +260,7 @@ class RestVerticleTest extends RestFixture {
         // See BucketRestoreResourceTest.
         continue;
       }
-      if (template.contains("/moves")) {
+      if (template.contains("/moves") || template.endsWith("{name}/usage")) {
         // See ObjectBrowserIT.
         continue;
       }

@@ -10,6 +10,11 @@ import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogRetainedContract;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.MakeUndoable;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.PurgeRetained;
+import io.kintsugi.contract.catalog.PrefixUsageContract;
+import io.kintsugi.contract.catalog.PrefixUsageContract.MeasurePrefixes;
+import io.kintsugi.contract.catalog.PrefixUsageContract.PrefixUsage;
+import io.kintsugi.contract.catalog.PrefixUsageContract.UsagePosition;
+import io.kintsugi.contract.catalog.PrefixUsageContract.UsageSums;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.retention.BucketRestoreContract;
 import io.kintsugi.contract.retention.BucketRestoreContract.ActivityStep;
@@ -504,6 +509,33 @@ class BucketRestoreIT {
     catalog.sql(
         "DELETE FROM retained_version WHERE bucket_id = find_bucket('soft-large', NULL);"
             + " DELETE FROM version WHERE bucket_id = find_bucket('soft-large', NULL)");
+  }
+
+  @Test
+  void pageOfPrefixUsageReadsOnlyItsOwnRows() {
+    create("soft-usage");
+    catalog.sql(
+        """
+        WITH added AS (
+          INSERT INTO version (version_id, bucket_id, key, seq, size_bytes, etag, headers, metadata, created,
+                               segments, part_sizes, null_version, noncurrent)
+          SELECT gen_random_uuid(), bucket_id, CASE WHEN n < 6000 THEN '!/key' ELSE n || '/key' END, n, n,
+                 '', '{}', '{}', created, 0, '{}', false, n < 5999
+            FROM bucket, generate_series(0, 11999) n WHERE name = 'soft-usage' RETURNING *)
+        INSERT INTO object (bucket_id, key, version_id, size_bytes, etag, created)
+        SELECT bucket_id, key, version_id, size_bytes, etag, created FROM added WHERE NOT noncurrent
+        """);
+    var deepInOneKey = new UsagePosition("!/key", 1, 50, UsageSums.ZERO);
+    var request = new MeasurePrefixes(bucket, "", deepInOneKey, 100, 3, true, true);
+    Runnable read = () -> catalog.call(PrefixUsageContract.MEASURE_PREFIXES, request);
+    var page = catalog.call(PrefixUsageContract.MEASURE_PREFIXES, request);
+
+    assertThat(catalog.rowsRead("version", read)).isLessThan(500);
+    assertThat(catalog.rowsRead("object", read)).isLessThan(500);
+    assertThat(page.total().versions()).isEqualTo(100);
+    assertThat(page.largest())
+        .extracting(PrefixUsage::prefix)
+        .containsExactly("10048/", "10047/", "10046/");
   }
 
   private List<Burst> bursts() {

@@ -53,6 +53,10 @@ import io.kintsugi.contract.catalog.CatalogScanSelectionContract.ListDataNames;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.ListRange;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.SegmentSource;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.SplitSegments;
+import io.kintsugi.contract.catalog.PrefixUsageContract;
+import io.kintsugi.contract.catalog.PrefixUsageContract.MeasurePrefixes;
+import io.kintsugi.contract.catalog.PrefixUsageContract.UsagePosition;
+import io.kintsugi.contract.catalog.PrefixUsageContract.UsageSums;
 import io.kintsugi.contract.importer.KeptVersionContract;
 import io.kintsugi.contract.importer.KeptVersionContract.DiscardKept;
 import io.kintsugi.contract.importer.KeptVersionContract.KeepVersion;
@@ -72,7 +76,9 @@ import io.kintsugi.core.FailureCode;
 import io.vertx.core.Future;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -206,6 +212,68 @@ class RetainedVersionIT {
     collect();
     assertThat(catalog.sql("SELECT count(*) FROM version WHERE data_id = '" + first + "'"))
         .isZero();
+  }
+
+  /// Returns the sums of each folder, and those of the other keys under the empty name.
+  private Map<String, UsageSums> measure(String prefix, int pageVersions, boolean everything) {
+    var sums = new HashMap<String, UsageSums>();
+    var total = UsageSums.ZERO;
+    UsagePosition after = null;
+    do {
+      var request =
+          new MeasurePrefixes(bucket, prefix, after, pageVersions, 100, everything, everything);
+      var page = catalog.call(PrefixUsageContract.MEASURE_PREFIXES, request);
+      page.largest().forEach(each -> assertThat(sums.put(each.prefix(), each.sums())).isNull());
+      sums.merge("", page.direct(), UsageSums::plus);
+      total = total.plus(page.total());
+      after = page.next();
+    } while (after != null);
+    assertThat(sums.values().stream().reduce(UsageSums.ZERO, UsageSums::plus)).isEqualTo(total);
+    return sums;
+  }
+
+  private void copy(String sourceKey, String key) {
+    var source = catalog.call(CatalogContract.FIND_OBJECT, new FindObject(bucket, sourceKey, null));
+    var copy =
+        new ClientCopy(catalog.nextId(session), source.info(), WritePrecondition.NONE, sourceKey);
+    var version = new SharedVersion(key, source.versionId(), null, copy);
+    share(new ShareVersions(bucket, List.of(version), false));
+  }
+
+  @Test
+  void prefixUsageCountsDataOnceWhateverThePageSize() {
+    put("top");
+    long size = usage().bytes();
+    List.of("a/over", "a/over", "a/over", "a0", "gone/x", "old/x", "s/x").forEach(this::put);
+    delete("gone/x", null);
+    copy("old/x", "new/x");
+    delete("old/x", null);
+    copy("s/x", "t/x");
+    setVersioning(catalog, bucket, "Enabled");
+    List.of("a/over", "a/over", "a/\uD83D\uDE00/%_", "m/x").forEach(this::put);
+    delete("m/x", null);
+
+    for (int pageVersions : List.of(1, 2, 3, 100)) {
+      assertThat(measure("", pageVersions, true))
+          .isEqualTo(
+              Map.of(
+                  "", new UsageSums(2, 2 * size, 0, 0, 0),
+                  "a/", new UsageSums(6, 2 * size, 2 * size, 2 * size, 0),
+                  "gone/", new UsageSums(1, 0, 0, size, 0),
+                  "m/", new UsageSums(1, 0, size, 0, 0),
+                  "new/", new UsageSums(1, size, 0, 0, 0),
+                  "old/", new UsageSums(1, 0, 0, 0, 0),
+                  "s/", new UsageSums(1, size / 2, 0, 0, size / 2),
+                  "t/", new UsageSums(1, size / 2, 0, 0, size / 2)));
+    }
+    assertThat(usage().retainedBytes()).isEqualTo(3 * size);
+    assertThat(measure("a/", 2, false))
+        .isEqualTo(
+            Map.of(
+                "", new UsageSums(3, size, 2 * size, 0, 0),
+                "a/\uD83D\uDE00/", new UsageSums(1, size, 0, 0, 0)));
+    assertThat(measure("s/x", 1, false)).isEqualTo(Map.of("", new UsageSums(1, size, 0, 0, 0)));
+    assertThat(measure("", 100, false)).doesNotContainKeys("gone/", "old/");
   }
 
   private ShareVersions copying(ObjectEntry source, WritePrecondition condition) {

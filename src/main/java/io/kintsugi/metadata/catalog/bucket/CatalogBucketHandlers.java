@@ -14,6 +14,7 @@ import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.contract.catalog.PrefixUsageContract;
 import io.kintsugi.contract.importer.SiteBucketContract;
 import io.kintsugi.metadata.catalog.counter.CounterUpdater;
 import io.kintsugi.metadata.catalog.counter.VerifiedShareQuery;
@@ -44,6 +45,8 @@ public final class CatalogBucketHandlers {
     registerDocuments(dispatcher, databases, cap, publicAcls);
     var durability = new DurabilityReportQuery(databases.general(), counters, dispatcher.env());
     dispatcher.handle(CatalogContract.GET_DURABILITY, CHECK_FENCE, durability::get);
+    var prefixes = new PrefixUsageQuery(databases.general());
+    dispatcher.handle(PrefixUsageContract.MEASURE_PREFIXES, CHECK_FENCE, prefixes::measure);
     var shares = new VerifiedShareQuery(counters);
     dispatcher.handle(CatalogContract.SAMPLE_VERIFICATION, CHECK_FENCE, shares::run);
     dispatcher.handle(

@@ -231,6 +231,8 @@ export function Folder({ bucket, query }) {
     <${PageHeader} title=${view.prefix ? visibleName(view.prefix.split('/').at(-2) || view.prefix) : bucket.name}>
       ${(rights.data?.versioning || rights.data?.soft_delete_seconds > 0 || rights.data?.retains_versions) && can('admin') && html`
         <a class="btn btn-default" href=${bucket.link({ history: true, prefix: view.prefix })}><${Icon} name="clock-history" /> History</a>`}
+      ${!bucket.isTree && rights.data?.may('ListBucket') && rights.data.may('ListBucketVersions') && html`
+        <a class="btn btn-default" href=${bucket.link({ usage: true, prefix: view.prefix })}><${Icon} name="pie-chart" /> Usage</a>`}
       ${rights.data?.may('ListBucket') && rights.data.may('GetObject') && html`
         <${ActionButton} style="btn-default" action=${() => downloadArchive(bucket, view.prefix)}><${Icon} name="download" /> Download as ZIP<//>`}
       ${rights.data?.may_configure && can('monitoring:read') && html`

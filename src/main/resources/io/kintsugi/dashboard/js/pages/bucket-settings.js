@@ -66,6 +66,7 @@ export function BucketSettings({ query }) {
   return html`
     <${PageHeader} title=${name} subtitle=${html`Settings of the ${isTree ? 'tree' : 'bucket'} ${exposed && html`<${PublicMark} />`}`}>
       <a class="btn btn-default" href="#/buckets"><${Icon} name="arrow-left" /> All buckets</a>
+      ${mayBrowse && !isTree && !name.startsWith('.') && html`<a class="btn btn-default" href="${base}&usage=true"><${Icon} name="pie-chart" /> Usage</a>`}
       ${mayBrowse && html`<a class="btn btn-default" href=${base}><${Icon} name="folder2-open" /> Browse</a>`}
     <//>
     <${Loaded} resource=${settings}>

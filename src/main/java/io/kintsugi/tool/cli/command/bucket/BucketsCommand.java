@@ -22,6 +22,7 @@ import picocli.CommandLine.Parameters;
     name = "buckets",
     subcommands = {
       BucketRestoreCommand.class,
+      BucketUsageCommand.class,
       BurstsCommand.class,
       MoveCommand.class,
       RetainedVersionsCommand.class,
