@@ -175,6 +175,7 @@ components:
         versioning: {type: boolean}
         object_lock: {type: boolean, description: Enables versioning too. Neither can be turned off later.}
         encryption: {type: boolean, description: Whether objects are encrypted by default}
+        storage_class: {type: string, description: A storage class that the caller may use}
         layout:
           type: object
           description: Requires the admin permission. By default the layout follows the pool.

@@ -36,7 +36,7 @@ paths:
       summary: Create or update a bucket; existing objects are re-encoded to a new layout
       tags: [buckets]
       x-permission: admin
-      x-risks: [extra-space, lower-protection, purge, writes-stop]
+      x-risks: [extra-space, lower-protection, purge, weaker-class, writes-stop]
       parameters:
         - name: If-Match
           in: header
@@ -125,6 +125,9 @@ components:
           enum: [auto, fixed]
           description: Whether the layout follows the pool or was chosen.
         class: {type: string, enum: [critical, important, standard]}
+        storage_class:
+          type: string
+          description: That of the objects that name none. Unless it is STANDARD, layout is that of the class.
         strategy: {type: string}
         on_shortage: {type: string, enum: [degrade, refuse]}
         remote_writes:
@@ -230,6 +233,7 @@ components:
           required: [k, m]
           additionalProperties: false
         class: {type: string, enum: [critical, important, standard]}
+        storage_class: {type: string, description: The storage class of the objects that name none. Existing ones move there.}
         strategy:
           type: string
           enum:

@@ -52,6 +52,7 @@ x-includes:
   - sharing.yaml
   - origins.yaml
   - pool.yaml
+  - storage-classes.yaml
   - gc.yaml
   - trees.yaml
   - uploads.yaml

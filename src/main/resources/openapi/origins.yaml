@@ -231,6 +231,7 @@ components:
         device:
           type: [string, "null"]
           description: The disk that stores a local shard origin, if known.
+        storage_class: {type: string, description: Means nothing for an origin of existing files}
         hardware:
           type: [string, "null"]
           description: >-
@@ -371,6 +372,7 @@ components:
         device:
           type: [string, "null"]
           description: The disk that stores a local shard origin, if known.
+        storage_class: {type: string, description: Means nothing for an origin of existing files}
         hardware:
           type: [string, "null"]
           description: >-
@@ -606,6 +608,7 @@ components:
         path_style: {type: boolean}
         priority: {type: integer, minimum: 0}
         domain: {type: string}
+        storage_class: {type: string, description: "The storage class that it joins, so that it takes no other data"}
         node:
           type: string
           description: The node that has the disk; by default the node that receives the request.

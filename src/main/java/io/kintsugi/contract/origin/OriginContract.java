@@ -895,7 +895,14 @@ public final class OriginContract {
 
   public record GetDeviceKind() {}
 
-  public record DeviceKind(boolean seekBound) {}
+  /// What background reads have shown about a device.
+  ///
+  /// @param serviceMillis the average time of a read beyond its transfer; null before enough reads
+  public record DeviceKind(boolean seekBound, @Nullable Double serviceMillis) {
+    public DeviceKind(boolean seekBound) {
+      this(seekBound, null);
+    }
+  }
 
   public record ClosePacks() {}
 

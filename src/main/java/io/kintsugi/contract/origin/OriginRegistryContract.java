@@ -90,11 +90,21 @@ public final class OriginRegistryContract {
   /// A new origin.
   ///
   /// @param node the node that has the disk, or null for the node that receives the request
+  /// @param storageClass the class that it joins, or null for none
   public record CreateOrigin(
       OriginDefinition definition,
       OriginCredentials credentials,
       @Nullable String node,
-      AcceptedRisks accepted) {
+      AcceptedRisks accepted,
+      @Nullable String storageClass) {
+    public CreateOrigin(
+        OriginDefinition definition,
+        OriginCredentials credentials,
+        @Nullable String node,
+        AcceptedRisks accepted) {
+      this(definition, credentials, node, accepted, null);
+    }
+
     public CreateOrigin(
         OriginDefinition definition, OriginCredentials credentials, @Nullable String node) {
       this(definition, credentials, node, AcceptedRisks.NONE);

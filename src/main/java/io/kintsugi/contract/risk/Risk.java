@@ -16,6 +16,8 @@ public enum Risk implements LabeledEnum {
   WRITES_STOP,
   /// Stored data would survive fewer losses.
   LOWER_PROTECTION,
+  /// Data would go to, or stay in, a storage class that survives fewer losses.
+  WEAKER_CLASS,
   /// Deleted data that can still be restored would be removed.
   PURGE,
   /// The provider of an origin would delete or archive its shards.

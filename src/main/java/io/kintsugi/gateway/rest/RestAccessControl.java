@@ -245,11 +245,13 @@ public final class RestAccessControl {
     }
     var caller = callerOf(context);
     var risks = String.join(",", query.getAll(OpenApiDocument.ACCEPT_RISK));
-    // No setting of a bucket is a secret.
+    // No setting of a bucket or a storage class is a secret.
     var target =
         caller.target()
             + (risks.isEmpty() ? "" : " accept_risk=" + risks)
-            + (operation.id().equals("putBucket") ? request.describeBody() : "");
+            + (operation.id().matches("putBucket|(create|change)StorageClass")
+                ? request.describeBody()
+                : "");
     return record(
         new Caller(caller.principal(), caller.client(), target),
         actionsOf(operation, request),

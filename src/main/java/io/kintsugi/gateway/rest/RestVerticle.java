@@ -55,6 +55,7 @@ import io.kintsugi.gateway.rest.resource.object.TreeContentResource;
 import io.kintsugi.gateway.rest.resource.object.UploadResource;
 import io.kintsugi.gateway.rest.resource.origin.OriginRegistryResource;
 import io.kintsugi.gateway.rest.resource.origin.OriginResource;
+import io.kintsugi.gateway.rest.resource.origin.StorageClassResource;
 import io.kintsugi.gateway.rest.resource.system.BackupResource;
 import io.kintsugi.gateway.rest.resource.system.CatalogResource;
 import io.kintsugi.gateway.rest.resource.system.ClusterResource;
@@ -160,6 +161,7 @@ public final class RestVerticle extends FeatureVerticle<RestVerticle.Settings> {
     routes.addAll(new BlockResource(env).routes());
     routes.addAll(new OriginResource(env).routes());
     routes.addAll(new OriginRegistryResource(env).routes());
+    routes.addAll(new StorageClassResource(env.bus()).routes());
     routes.addAll(new GcResource(env.bus()).routes());
     routes.addAll(new TaskResource(env).routes());
     routes.addAll(new AlertResource(env.bus()).routes());

@@ -16,7 +16,6 @@ import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.metadata.KeyRingContract;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.DeviceKind;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Partitions;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
@@ -232,7 +231,7 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
                 .map(new EmptyResponse()));
     bus.handle(
         OriginContract.GET_DEVICE_KIND.at(id),
-        _ -> Future.succeededFuture(new DeviceKind(origin.ioExecutor().device().isSeekBound())));
+        _ -> Future.succeededFuture(origin.ioExecutor().device().describe()));
     bus.handle(OriginContract.CHECK_DEVICE.at(id), _ -> origin.checkDevice());
     bus.handle(VERIFY_SHARD.at(id), request -> verify(origin, request));
     var scanRate = new ScanRateMeter(env, id);

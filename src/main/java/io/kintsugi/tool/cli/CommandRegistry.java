@@ -19,6 +19,7 @@ import io.kintsugi.tool.cli.command.maintenance.SystemCommand;
 import io.kintsugi.tool.cli.command.monitoring.AlertsCommand;
 import io.kintsugi.tool.cli.command.monitoring.MetricsCommand;
 import io.kintsugi.tool.cli.command.monitoring.TraceCommand;
+import io.kintsugi.tool.cli.command.pool.ClassesCommand;
 import io.kintsugi.tool.cli.command.pool.ClusterCommand;
 import io.kintsugi.tool.cli.command.pool.NodesCommand;
 import io.kintsugi.tool.cli.command.pool.OriginsCommand;
@@ -61,7 +62,7 @@ final class CommandRegistry {
       More commands, by task:
         Data:       import, replication, trees, mount, unmount, expiry
         Health:     durability, heal, policy, metrics, trace, system
-        Growth:     pool, gc, cluster, nodes
+        Growth:     pool, classes, gc, cluster, nodes
         Access:     users, tokens
         Recovery:   cluster-key, backup, recover, rebuild-catalog, extract
         Setup:      config, profiles, class-cache, completion, help
@@ -92,6 +93,7 @@ final class CommandRegistry {
           NodesCommand.class,
           OriginsCommand.class,
           PoolCommand.class,
+          ClassesCommand.class,
           ScanCommand.class,
           HealCommand.class,
           PolicyCommand.class,

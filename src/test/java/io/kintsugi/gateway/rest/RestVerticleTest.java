@@ -264,6 +264,10 @@ class RestVerticleTest extends RestFixture {
         // See ObjectBrowserIT.
         continue;
       }
+      if (template.matches("/api/v1/storage-class(es(/.id.)?|-proposals)")) {
+        // See StorageClassAdministrationIT.
+        continue;
+      }
       if (template.startsWith("/api/v1/replication")) {
         // See ReplicationResourceTest.
         continue;

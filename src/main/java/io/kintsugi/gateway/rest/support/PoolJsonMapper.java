@@ -205,6 +205,7 @@ public final class PoolJsonMapper {
         .put("domain", origin.domain())
         .put("device", origin.device())
         .put("hardware", origin.hardware())
+        .put("storage_class", origin.storageClass())
         .put("node", origin.node())
         .put("zone", origin.zone())
         .put("priority", origin.priority())

@@ -1,6 +1,7 @@
 package io.kintsugi.storage.origin.io;
 
 import io.kintsugi.contract.origin.IoClass;
+import io.kintsugi.contract.origin.OriginContract.DeviceKind;
 import java.time.Duration;
 import java.util.EnumMap;
 import java.util.Map;
@@ -49,6 +50,9 @@ public final class DeviceScheduler {
 
   private static final int SEEK_BOUND_VOTES = 4;
 
+  private static final int MIN_MEASURED_READS = 8;
+  private static final int AVERAGED_READS = 256;
+
   /// An operation in progress.
   public record Operation(IoClass ioClass, long startNanos, double startServiceNanos) {}
 
@@ -74,6 +78,8 @@ public final class DeviceScheduler {
 
   private long updatedNanos;
   private int seekVotes;
+  private int measuredReads;
+  private double readNanos;
   private @Nullable Object lastReader;
   private @Nullable Object scanner;
   private @Nullable Object nextScanner;
@@ -96,6 +102,11 @@ public final class DeviceScheduler {
 
   public synchronized boolean isSeekBound() {
     return seekVotes >= SEEK_BOUND_VOTES;
+  }
+
+  public synchronized DeviceKind describe() {
+    boolean measured = isSeekBound() || measuredReads >= MIN_MEASURED_READS;
+    return new DeviceKind(isSeekBound(), measured ? readNanos / 1e6 : null);
   }
 
   /// Returns whether a class has had less than its guaranteed share.
@@ -172,6 +183,9 @@ public final class DeviceScheduler {
 
   /// Learns from a read that bypassed the page cache.
   synchronized void recordRead(Object stream, long bytes, long serviceNanos) {
+    measuredReads = Math.min(measuredReads + 1, AVERAGED_READS);
+    long beyondTransferNanos = Math.max(0, serviceNanos - bytes * MIN_TRANSFER_NANOS_PER_BYTE);
+    readNanos += (beyondTransferNanos - readNanos) / measuredReads;
     if (!stream.equals(lastReader)) {
       lastReader = stream;
       boolean slow = serviceNanos >= MIN_SEEK_NANOS + bytes * MIN_TRANSFER_NANOS_PER_BYTE;

@@ -1,34 +1,27 @@
 package io.kintsugi.storage.origin.placement;
 
-import static java.util.Objects.requireNonNullElse;
-
-import io.kintsugi.common.capacity.BucketLayout;
-import io.kintsugi.common.capacity.PoolCapacity;
-import io.kintsugi.common.placement.PoolTopology;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
-import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.LayoutContract;
 import io.kintsugi.contract.catalog.LayoutContract.ChangeLayout;
 import io.kintsugi.contract.origin.OriginCapacityContract.PoolSpace;
-import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.storage.origin.registry.OriginRegistry;
 import io.kintsugi.storage.origin.registry.PoolChangeGuard;
 import io.vertx.core.Future;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
-/// Changes the layout, strategy or shortage policy of a bucket, unless it could then not be
-/// written.
+/// Changes the layout, storage class, strategy or shortage policy of a bucket, unless it could then
+/// not be written, or its data would move to a weaker class.
 ///
 /// @param space supplies the present state of the pool
-record LayoutChangeHandler(MessageBus bus, PoolChangeGuard guard, Supplier<PoolSpace> space) {
+record LayoutChangeHandler(
+    MessageBus bus, OriginRegistry registry, PoolChangeGuard guard, Supplier<PoolSpace> space) {
   void registerHandlers() {
     bus.handle(
         LayoutContract.CHANGE_LAYOUT,
@@ -45,63 +38,28 @@ record LayoutChangeHandler(MessageBus bus, PoolChangeGuard guard, Supplier<PoolS
 
   /// A change with an accepted risk takes the lock too, so that the next one is judged with it.
   private Future<Bucket> run(ChangeLayout request, Supplier<Future<Bucket>> action) {
-    return guard.runLocked(() ->
-        request.accepted().contains(Risk.WRITES_STOP)
-            ? action.get()
-            : requireWritable(request.change()).compose(_ -> action.get()));
+    return guard.runLocked(() -> check(request).compose(_ -> action.get()));
   }
 
-  private Future<?> requireWritable(UpdateBucket change) {
+  private Future<?> check(ChangeLayout request) {
+    var change = request.change();
+    if (request.accepted().contains(Risk.WRITES_STOP) && change.storageClass() == null) {
+      return Future.succeededFuture();
+    }
     var bucket =
         bus.request(CatalogContract.GET_BUCKET, new GetBucket(change.name()))
             .recover(cause ->
                 KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
                     ? Future.succeededFuture()
                     : Future.failedFuture(cause));
-    return bucket.map(found -> {
-      var shortage = findShortage(new PoolCapacity(space.get()), found, change);
-      if (shortage != null) {
-        throw Risk.WRITES_STOP.refusal(
-            "Cannot configure bucket %s: every write to it would fail, because %s."
-                .formatted(change.name(), shortage));
-      }
-      return change;
-    });
-  }
-
-  /// Origins that are only down count as writable, unless the bucket can do without them now.
-  private static @Nullable String findShortage(
-      PoolCapacity pool, @Nullable Bucket bucket, UpdateBucket change) {
-    var next = apply(pool, bucket, change);
-    int minReplicas = pool.space().minReplicas();
-    if (bucket != null) {
-      var current = BucketLayout.of(bucket);
-      if (current.equals(next)) {
-        return null;
-      }
-      if (current.findShortage(pool.countSlots(current.layout().m()), minReplicas) == null) {
-        return next.findShortage(pool.countSlots(next.layout().m()), minReplicas);
-      }
-    }
-    var candidates =
-        pool.members().stream()
-            .map(member -> member.state())
-            .filter(state -> !state.flags().contains(OriginState.DISABLED))
-            .map(state -> pool.topology().toCandidate(state, true, null))
-            .toList();
-    return next.findShortage(PoolTopology.countSlots(candidates, next.layout().m()), minReplicas);
-  }
-
-  private static BucketLayout apply(
-      PoolCapacity pool, @Nullable Bucket bucket, UpdateBucket change) {
-    return bucket == null
-        ? BucketLayout.of(
-            requireNonNullElse(change.layout(), pool.defaultLayout()),
-            requireNonNullElse(change.strategy(), PlacementStrategy.ROUND_ROBIN),
-            requireNonNullElse(change.onShortage(), "degrade"))
-        : BucketLayout.of(
-            requireNonNullElse(change.layout(), bucket.layout()),
-            requireNonNullElse(change.strategy(), bucket.strategy()),
-            requireNonNullElse(change.onShortage(), bucket.onShortage()));
+    var classes =
+        change.storageClass() == null
+            ? Future.succeededFuture(registry.storageClasses())
+            : registry.reloadStorageClasses();
+    return Future.all(bucket, classes)
+        .map(all -> {
+          new BucketChangeCheck(classes.result(), space.get(), request).require(bucket.result());
+          return all;
+        });
   }
 }

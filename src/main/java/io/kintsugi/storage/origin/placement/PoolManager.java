@@ -76,7 +76,8 @@ public final class PoolManager implements PoolChangeGuard.Placement {
     bus.handle(OriginRegistryContract.CHANGE_POOL, request -> change(request, guard));
     bus.handle(OriginRegistryContract.CHECK_POOL_CHANGE, guard::check);
     bus.handle(OriginCapacityContract.GET_POOL_SPACE, _ -> Future.succeededFuture(space()));
-    new LayoutChangeHandler(bus, guard, this::space).registerHandlers();
+    new LayoutChangeHandler(bus, registry, guard, this::space).registerHandlers();
+    new StorageClassHandler(bus, registry, guard, this::space).registerHandlers();
     bus.handle(
         OriginRegistryContract.EXPLAIN_PLACEMENT,
         request -> Future.succeededFuture(explain(request)));

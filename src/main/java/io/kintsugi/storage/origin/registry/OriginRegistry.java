@@ -140,6 +140,10 @@ public final class OriginRegistry {
     return storageClasses.current();
   }
 
+  public Future<StorageClasses> reloadStorageClasses() {
+    return storageClasses.reload();
+  }
+
   private void onClassesChanged() {
     if (!entries.isEmpty()) {
       onStateChanged.run();

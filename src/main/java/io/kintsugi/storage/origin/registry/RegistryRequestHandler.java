@@ -64,6 +64,7 @@ public final class RegistryRequestHandler {
   private final PoolChangeGuard guard;
   private final OriginViewBuilder views;
   private final OriginRecorder recorder;
+  private final OriginClassAssigner classes;
 
   public RegistryRequestHandler(
       RuntimeEnvironment env,
@@ -80,6 +81,7 @@ public final class RegistryRequestHandler {
     this.guard = guard;
     this.views = views;
     this.recorder = recorder;
+    classes = new OriginClassAssigner(env.bus(), registry, guard);
   }
 
   public void registerHandlers() {
@@ -155,15 +157,19 @@ public final class RegistryRequestHandler {
   private Future<OriginView> create(CreateOrigin request) {
     var definition = DriverFactory.validateAndNormalize(request.definition());
     validateCredentials(definition, request.credentials());
-    return directory
-        .takeOverAdded(
-            definition,
-            disk -> {
-              requireNoOverlap(disk);
-              return admit(new Backend(disk, request.credentials()), null);
-            })
-        .compose(
-            movedId -> movedId.map(views::build).orElseGet(() -> createNew(definition, request)));
+    return classes
+        .check(request)
+        .compose(_ ->
+            directory.takeOverAdded(
+                definition,
+                disk -> {
+                  requireNoOverlap(disk);
+                  return admit(new Backend(disk, request.credentials()), null);
+                }))
+        .compose(movedId ->
+            movedId
+                .map(id -> classes.assignAndRun(id, request.storageClass(), () -> views.build(id)))
+                .orElseGet(() -> createNew(definition, request)));
   }
 
   /// Probes, stores and then deploys the origin. After a crash, startup deploys any stored
@@ -197,7 +203,11 @@ public final class RegistryRequestHandler {
                             .check(definition, driver, registry.transitionTo(definition))
                             .compose(_ -> preflightCheck.survey(definition, driver))
                             .map(accept)
-                            .compose(_ -> registry.save(definition, request.credentials(), 0))
+                            .compose(_ ->
+                                classes.assignAndRun(
+                                    id,
+                                    request.storageClass(),
+                                    () -> registry.save(definition, request.credentials(), 0)))
                             .onFailure(_ -> preflightCheck.closeQuietly(driver))
                             .compose(version -> {
                               var entry = new OriginRegistryEntry(definition, version);

@@ -51,6 +51,11 @@ public final class ValueFormat {
     return texts.valueStream().map(JsonNode::asText).collect(Collectors.joining(", "));
   }
 
+  /// Returns whether a bucket or an origin is in another storage class than STANDARD.
+  public static boolean hasStorageClass(JsonNode row) {
+    return !row.path("storage_class").asText("STANDARD").equals("STANDARD");
+  }
+
   static boolean isLayout(JsonNode value) {
     return value.size() == 2 && value.path("k").isInt() && value.path("m").isInt();
   }

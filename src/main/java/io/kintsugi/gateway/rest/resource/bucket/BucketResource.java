@@ -8,6 +8,7 @@ import io.kintsugi.common.capacity.BucketLayout;
 import io.kintsugi.common.capacity.LayoutAdvisor;
 import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.common.health.SharedDevice;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.catalog.CatalogContract;
@@ -31,6 +32,8 @@ import io.kintsugi.contract.catalog.CatalogContract.VerificationSample;
 import io.kintsugi.contract.catalog.CatalogContract.VerificationSamples;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.GetUploadBacklog;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract.ListStorageClasses;
 import io.kintsugi.contract.catalog.LayoutContract;
 import io.kintsugi.contract.catalog.LayoutContract.ChangeLayout;
 import io.kintsugi.contract.model.bucket.BucketQuota;
@@ -40,6 +43,7 @@ import io.kintsugi.contract.model.bucket.RemoteWriteMode;
 import io.kintsugi.contract.model.bucket.RemoteWritePolicy;
 import io.kintsugi.contract.model.bucket.SoftDelete;
 import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.origin.OriginCapacityContract;
 import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
 import io.kintsugi.contract.origin.OriginContract;
@@ -49,6 +53,7 @@ import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
@@ -105,11 +110,23 @@ public record BucketResource(RuntimeEnvironment env) {
       AccessPolicy.require(requireNonNull(httpRequest.principal()), Permission.ADMIN);
     }
     var selection = deleted ? Selection.DELETED : Selection.ALL;
-    return env.bus()
-        .request(CatalogContract.LIST_BUCKETS, new ListBuckets(selection, List.of("*"), limit))
-        .compose(
-            all -> env.compute(() -> all.buckets().stream().map(BucketResource::toJson).toList()))
+    var all =
+        env.bus()
+            .request(CatalogContract.LIST_BUCKETS, new ListBuckets(selection, List.of("*"), limit));
+    var classes = loadClasses();
+    return Future.all(all, classes)
+        .compose(_ ->
+            env.compute(() ->
+                all.result().buckets().stream()
+                    .map(bucket -> toJson(bucket, classes.result()))
+                    .toList()))
         .map(buckets -> RestResponse.data(new JsonObject().put("buckets", buckets)));
+  }
+
+  Future<StorageClasses> loadClasses() {
+    return env.bus()
+        .request(CatalogStorageClassContract.LIST_STORAGE_CLASSES, new ListStorageClasses())
+        .map(list -> new StorageClasses(list.classes()));
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {
@@ -132,7 +149,8 @@ public record BucketResource(RuntimeEnvironment env) {
     var accepted = httpRequest.acceptedRisks();
     var change =
         httpRequest.body(body -> readChange(name, body, ifMatch, accepted, shorteningRefusal));
-    return resolveAutomaticLayout(change, accepted)
+    return requireOwnLayout(change)
+        .compose(_ -> resolveAutomaticLayout(change, accepted))
         .compose(resolved -> update(resolved, accepted))
         .compose(bucket -> toResponse(RestResponse.OK, bucket))
         .recover(cause -> {
@@ -164,6 +182,39 @@ public record BucketResource(RuntimeEnvironment env) {
         });
   }
 
+  private Future<?> requireOwnLayout(UpdateBucket change) {
+    if (change.layout() == null && change.layoutMode() == null) {
+      return Future.succeededFuture();
+    }
+    return loadClasses()
+        .compose(classes -> {
+          var wanted = change.storageClass();
+          var target =
+              wanted != null || classes.isEmpty()
+                  ? Future.succeededFuture(
+                      classes.require(requireNonNullElse(wanted, StorageClass.STANDARD)))
+                  : env.bus()
+                      .request(CatalogContract.GET_BUCKET, new GetBucket(change.name()))
+                      .map(bucket -> classes.target(null, bucket))
+                      .recover(cause ->
+                          KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
+                              ? Future.succeededFuture(classes.defaultClass())
+                              : Future.failedFuture(cause));
+          return target.map(name -> requireOwnLayout(change.name(), name));
+        });
+  }
+
+  /// A layout would have no effect in a class that has one.
+  static String requireOwnLayout(String bucket, String storageClass) {
+    if (!storageClass.equals(StorageClass.STANDARD)) {
+      throw KintsugiException.conflict(
+          "Cannot set the layout of bucket %s: it has that of its storage class %s. Change the class instead ('kintsugi classes set %s --layout K+M')."
+              .formatted(bucket, storageClass, storageClass),
+          FailureReason.STORAGE_CLASS);
+    }
+    return storageClass;
+  }
+
   private Future<Bucket> update(UpdateBucket change, AcceptedRisks accepted) {
     return affectsPlacement(change)
         ? env.bus().request(LayoutContract.CHANGE_LAYOUT, new ChangeLayout(change, accepted))
@@ -171,7 +222,10 @@ public record BucketResource(RuntimeEnvironment env) {
   }
 
   private static boolean affectsPlacement(UpdateBucket change) {
-    return change.layout() != null || change.strategy() != null || change.onShortage() != null;
+    return change.layout() != null
+        || change.strategy() != null
+        || change.onShortage() != null
+        || change.storageClass() != null;
   }
 
   /// A bucket that returns to automatic gets its layout at once. It keeps its parity, unless the
@@ -219,7 +273,8 @@ public record BucketResource(RuntimeEnvironment env) {
         accepted.contains(Risk.LOWER_PROTECTION)
             ? Boolean.TRUE
             : body.flag("confirm_lower_protection"),
-        readSoftDelete(body, accepted, shorteningRefusal));
+        readSoftDelete(body, accepted, shorteningRefusal),
+        body.text("storage_class"));
   }
 
   private static @Nullable SoftDeleteChange readSoftDelete(
@@ -264,6 +319,7 @@ public record BucketResource(RuntimeEnvironment env) {
     return created.compose(bucket ->
         request.strategy() == null
                 && request.onShortage() == null
+                && request.storageClass() == null
                 && request.versioning() == null
                 && request.quota() == null
                 && request.softDelete() == null
@@ -419,14 +475,19 @@ public record BucketResource(RuntimeEnvironment env) {
   }
 
   Future<JsonObject> describe(Bucket bucket) {
-    return env.bus()
-        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .map(OriginContract.Origins::origins)
-        .otherwise(List.of())
-        .map(origins -> {
-          var body = toJson(bucket);
+    var origins =
+        env.bus()
+            .request(OriginContract.LIST_ORIGINS, new ListOrigins())
+            .map(OriginContract.Origins::origins)
+            .otherwise(List.of());
+    var classes = loadClasses();
+    return Future.all(origins, classes)
+        .map(_ -> {
+          var body = toJson(bucket, classes.result());
+          var applied = classes.result().apply(null, bucket);
+          var members = StorageClasses.originsOf(applied.storageClass(), origins.result());
           body.getJsonObject("remote_writes")
-              .put("effect", RemoteWriteAdvice.describe(bucket, origins));
+              .put("effect", RemoteWriteAdvice.describe(applied, members));
           return body;
         });
   }
@@ -436,7 +497,9 @@ public record BucketResource(RuntimeEnvironment env) {
         "mode", policy.mode().label(), "max_backlog_bytes", policy.maxBacklogBytes());
   }
 
-  private static JsonObject toJson(Bucket bucket) {
+  private static JsonObject toJson(Bucket stored, StorageClasses classes) {
+    var bucket = classes.apply(null, stored);
+    boolean ownLayout = bucket.storageClass().equals(StorageClass.STANDARD);
     var json = JsonObject.of("name", bucket.name());
     if (bucket.deletion() instanceof BucketDeletion(long seq, var at)) {
       json.put("deleted_id", seq).put("deleted_at", at.toString());
@@ -446,7 +509,8 @@ public record BucketResource(RuntimeEnvironment env) {
             ? JsonObject.of("seconds", seconds, "retained_since", since.toString())
             : null;
     return json.put("layout", toJson(bucket.layout()))
-        .put("layout_mode", bucket.layoutMode().label())
+        .put("layout_mode", (ownLayout ? bucket.layoutMode() : LayoutMode.FIXED).label())
+        .put("storage_class", bucket.storageClass())
         .put("class", bucket.bucketClass())
         .put("strategy", bucket.strategy().label())
         .put("on_shortage", bucket.onShortage())

@@ -28,6 +28,7 @@ import io.kintsugi.contract.model.bucket.ObjectLockConfiguration.DefaultRetentio
 import io.kintsugi.contract.model.object.ObjectRetention;
 import io.kintsugi.contract.model.object.TagRules;
 import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.object.CorsContract;
 import io.kintsugi.contract.object.CorsContract.CorsDocument;
 import io.kintsugi.contract.object.CorsContract.CorsRuleFields;
@@ -80,7 +81,11 @@ public final class BucketSettingsResource {
           S3Action.PUT_BUCKET_NOTIFICATION);
 
   private record NewBucket(
-      boolean versioning, boolean objectLock, boolean encryption, @Nullable ErasureLayout layout) {}
+      boolean versioning,
+      boolean objectLock,
+      boolean encryption,
+      @Nullable ErasureLayout layout,
+      @Nullable String storageClass) {}
 
   private final RuntimeEnvironment env;
   private final BucketResource buckets;
@@ -116,7 +121,8 @@ public final class BucketSettingsResource {
                 body.isSet("versioning"),
                 body.isSet("object_lock"),
                 body.isSet("encryption"),
-                BucketResource.layout(body.object("layout"))));
+                BucketResource.layout(body.object("layout")),
+                body.text("storage_class")));
     var principal = requireNonNull(request.principal());
     var access = BucketSettingAccess.withoutDocuments(request, name);
     access.requireMayCreate();
@@ -140,11 +146,32 @@ public final class BucketSettingsResource {
       access.require(S3Action.PUT_ENCRYPTION);
       documents.put(BucketDocumentKind.ENCRYPTION, SSE_S3);
     }
-    return env.bus()
-        .request(
-            CatalogContract.CREATE_BUCKET,
-            new CreateBucket(
-                name, wanted.layout(), null, null, documents, AccessPolicy.quotaOwner(principal)))
+    var storageClass = wanted.storageClass();
+    return buckets
+        .loadClasses()
+        .map(classes ->
+            classes.requireUsable(
+                principal, requireNonNullElse(storageClass, StorageClass.STANDARD)))
+        .map(target ->
+            wanted.layout() == null ? target : BucketResource.requireOwnLayout(name, target))
+        .compose(_ ->
+            env.bus()
+                .request(
+                    CatalogContract.CREATE_BUCKET,
+                    new CreateBucket(
+                        name,
+                        wanted.layout(),
+                        null,
+                        null,
+                        documents,
+                        AccessPolicy.quotaOwner(principal))))
+        .compose(bucket ->
+            storageClass == null
+                ? Future.succeededFuture(bucket)
+                : env.bus()
+                    .request(
+                        CatalogContract.UPDATE_BUCKET,
+                        UpdateBucket.ofStorageClass(name, storageClass)))
         .compose(bucket ->
             wanted.versioning() && bucket.versioning() == null
                 ? setVersioning(name, "Enabled")

@@ -153,7 +153,8 @@ public record OriginRegistryResource(RuntimeEnvironment env) {
         change.applyTo(defaults).role(role).build(),
         Objects.requireNonNullElse(change.credentials(), OriginCredentials.NONE),
         body.text("node"),
-        accepted);
+        accepted,
+        body.text("storage_class"));
   }
 
   private Future<RestResponse> update(RestRequest httpRequest) {

@@ -11,6 +11,7 @@ import io.kintsugi.tool.cli.output.UnitFormat;
 import io.kintsugi.tool.cli.output.ValueFormat;
 import io.kintsugi.tool.cli.support.CliException;
 import java.util.List;
+import java.util.stream.StreamSupport;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -149,11 +150,15 @@ public final class BucketsCommand extends CollectionCommand {
                 bucket ->
                     ValueFormat.format("layout", bucket.path("layout"))
                         + (bucket.path("layout_mode").asText().equals("auto") ? " (auto)" : ""))
-            .column("CLASS", "class")
-            .column("STRATEGY", "strategy")
-            .column("VERSIONING", "versioning")
-            .column("SOFT DELETE", BucketsCommand::formatSoftDelete)
-            .column("WARNING", "warning");
+            .column("CLASS", "class");
+    if (StreamSupport.stream(buckets.spliterator(), false).anyMatch(ValueFormat::hasStorageClass)) {
+      table.column("STORAGE CLASS", "storage_class");
+    }
+    table
+        .column("STRATEGY", "strategy")
+        .column("VERSIONING", "versioning")
+        .column("SOFT DELETE", BucketsCommand::formatSoftDelete)
+        .column("WARNING", "warning");
     return printTable(data, table, "No buckets. Create one with 'buckets add'.");
   }
 
@@ -186,6 +191,12 @@ public final class BucketsCommand extends CollectionCommand {
 
     @Option(names = "--class", description = "critical, important or standard.")
     private @Nullable String bucketClass;
+
+    @Option(
+        names = "--storage-class",
+        paramLabel = "CLASS",
+        description = "The storage class of objects that name none. Existing ones move there.")
+    private @Nullable String storageClass;
 
     @Option(names = "--strategy", description = "Placement strategy, such as RoundRobin.")
     private @Nullable String strategy;
@@ -257,6 +268,9 @@ public final class BucketsCommand extends CollectionCommand {
       }
       body.put("class", bucketClass).put("strategy", strategy);
       body.put("versioning", versioning).put("on_shortage", onShortage);
+      if (storageClass != null) {
+        body.put("storage_class", storageClass);
+      }
       if (softDelete != null) {
         body.put("soft_delete", softDelete).put("confirm_purge", confirmPurge);
       }

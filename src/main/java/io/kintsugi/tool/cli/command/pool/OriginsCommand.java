@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.StringJoiner;
+import java.util.stream.StreamSupport;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -173,8 +174,16 @@ public final class OriginsCommand extends CollectionCommand {
           String kind,
       @Parameters(index = "2..*", paramLabel = "FIELD=VALUE") @Nullable Map<String, String> fields,
       @Mixin CredentialFiles credentials,
-      @Mixin HostKeyTrustOption trust) {
+      @Mixin HostKeyTrustOption trust,
+      @Option(
+              names = "--storage-class",
+              paramLabel = "CLASS",
+              description = "The storage class that it joins, so that it takes no other data.")
+          @Nullable String storageClass) {
     var body = body(fields, credentials);
+    if (storageClass != null) {
+      body.put("storage_class", storageClass);
+    }
     body.put("id", id).put("origin_type", kind);
     var origin = trust.send(body, request -> api().post(path(), request));
     int exitCode = printOrigin(origin);
@@ -336,14 +345,20 @@ public final class OriginsCommand extends CollectionCommand {
     var nodes = new HashSet<String>();
     origins.forEach(origin -> nodes.add(origin.path("node").asText("-")));
     boolean showsNode = nodes.size() > 1;
-    return TextTable.of(origins)
-        .column(
-            showsNode ? "ORIGIN (NODE)" : "ORIGIN",
-            origin ->
-                origin.path("id").asText()
-                    + (showsNode ? " (" + origin.path("node").asText("-") + ")" : ""))
-        .column("ROLE", "role")
-        .column("KIND", "kind")
+    var table =
+        TextTable.of(origins)
+            .column(
+                showsNode ? "ORIGIN (NODE)" : "ORIGIN",
+                origin ->
+                    origin.path("id").asText()
+                        + (showsNode ? " (" + origin.path("node").asText("-") + ")" : ""))
+            .column("ROLE", "role")
+            .column("KIND", "kind");
+    if (StreamSupport.stream(origins.spliterator(), false).anyMatch(ValueFormat::hasStorageClass)) {
+      table.column(
+          "STORAGE CLASS", row -> holdsFiles(row) ? "-" : row.path("storage_class").asText());
+    }
+    return table
         .column("HEALTH", "health")
         .column("MARKER", "marker")
         // For a file origin, writability is configured per tree.
