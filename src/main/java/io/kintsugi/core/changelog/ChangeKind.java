@@ -57,6 +57,7 @@ public enum ChangeKind {
   VERSION_SHARED(ObjectChanges.VersionShared.class),
   VERSIONS_PURGED(ObjectChanges.VersionsPurged.class),
   VERSION_UNDOABLE(ObjectChanges.VersionUndoable.class),
+  STORAGE_CLASS_ASSIGNED(ObjectChanges.StorageClassAssigned.class),
   ROW_CHANGED(RowChanged.class),
 
   /// A kind written by a newer version, which this version cannot replay.

@@ -177,5 +177,12 @@ public final class ObjectChanges {
   /// @param id of a version or an upload
   public record RewrappedKey(String id, String bucket, String key, String dataKey) {}
 
+  /// The data of these versions belongs in this storage class from now on.
+  public record StorageClassAssigned(String storageClass, List<String> ownerIds) {
+    public StorageClassAssigned {
+      ownerIds = List.copyOf(ownerIds);
+    }
+  }
+
   private ObjectChanges() {}
 }

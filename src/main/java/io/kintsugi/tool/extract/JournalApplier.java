@@ -291,6 +291,7 @@ final class JournalApplier {
           WRITE_INTENT_COMPLETED,
           BUCKET_DOCUMENT_SET,
           VERSION_ATTRIBUTES_SET,
+          STORAGE_CLASS_ASSIGNED,
           ROW_CHANGED,
           UNKNOWN -> {}
       // Makes the compiler check that every kind is handled.

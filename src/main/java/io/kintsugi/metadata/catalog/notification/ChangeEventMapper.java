@@ -114,6 +114,7 @@ final class ChangeEventMapper {
           DATA_KEYS_REWRAPPED,
           VERSIONS_PURGED,
           VERSION_UNDOABLE,
+          STORAGE_CLASS_ASSIGNED,
           ORIGIN_LOST_MARK_SET,
           ORIGIN_RECOVERED,
           ORIGIN_SAVED,

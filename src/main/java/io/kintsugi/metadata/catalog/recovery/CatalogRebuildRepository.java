@@ -72,7 +72,7 @@ public final class CatalogRebuildRepository {
                notification_cursor, notification_outbox, notification_status, quota_garbage,
                expected_key, expected_version, expected_upload, expected_part, expected_bucket,
                expected_document, expected_retained, tree_file, expected_file, session_server,
-               doubted_deletion
+               doubted_deletion, pending_transition
       RESTART IDENTITY CASCADE
       """;
 

@@ -19,6 +19,7 @@ import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.AttributesSet;
 import io.kintsugi.core.changelog.ObjectChanges.DataKeysRewrapped;
 import io.kintsugi.core.changelog.ObjectChanges.PartCommitted;
+import io.kintsugi.core.changelog.ObjectChanges.StorageClassAssigned;
 import io.kintsugi.core.changelog.ObjectChanges.UploadAborted;
 import io.kintsugi.core.changelog.ObjectChanges.UploadCompleted;
 import io.kintsugi.core.changelog.ObjectChanges.UploadCreated;
@@ -53,6 +54,7 @@ import io.kintsugi.metadata.catalog.object.CommitTransaction;
 import io.kintsugi.metadata.catalog.object.KeyRepository;
 import io.kintsugi.metadata.catalog.object.PartReferenceRepository;
 import io.kintsugi.metadata.catalog.object.RetainedVersionPurger;
+import io.kintsugi.metadata.catalog.object.StorageClassAssigner;
 import io.kintsugi.metadata.catalog.object.VersionAttributeUpdater;
 import io.kintsugi.metadata.catalog.origin.OriginDefinitionRepository;
 import io.kintsugi.metadata.catalog.origin.OriginOutageRepository;
@@ -236,6 +238,8 @@ public final class ChangeReplayer {
           DELETE_MARKER_ADDED,
           SESSION_ADVANCED ->
           throw new IllegalStateException("Replayed in batches");
+      case STORAGE_CLASS_ASSIGNED ->
+          StorageClassAssigner.replay(tx, decode(change, StorageClassAssigned.class));
       case ROW_CHANGED -> changeRow(decode(change, RowChanged.class));
       case UNKNOWN ->
           Future.failedFuture(

@@ -106,6 +106,7 @@ final class RebuildDryRunCounter {
           DATA_KEYS_REWRAPPED,
           VERSIONS_PURGED,
           VERSION_UNDOABLE,
+          STORAGE_CLASS_ASSIGNED,
           UNKNOWN -> {}
       // Makes the compiler check that every kind is handled.
       case null -> throw new AssertionError();
