@@ -352,6 +352,22 @@ components:
                 additionalProperties: {type: integer}
                 description: >-
                   Object counts by the number of spare shards; -1 means currently unreadable
+              storage_classes:
+                type: array
+                description: The classes that hold or await its data; absent without classes or objects
+                items:
+                  type: object
+                  properties:
+                    name: {type: string}
+                    layout: {type: string}
+                    objects: {type: integer}
+                    bytes: {type: integer}
+                    reduced_objects: {type: integer, description: Those with fewer spare shards than the layout gives}
+                    survives_losses: {type: [integer, "null"], description: Null if the class holds none of the data}
+                    waiting_objects: {type: integer, description: Those that have yet to move into the class}
+                    waiting_bytes: {type: integer}
+                  required: [name, layout, objects, bytes, reduced_objects, survives_losses, waiting_objects, waiting_bytes]
+                  additionalProperties: false
               awaiting_upload:
                 type: object
                 description: Objects with deferred shards, which do not count as redundancy yet
@@ -382,7 +398,7 @@ components:
               usable_bytes:
                 type: [integer, "null"]
                 description: >-
-                  How much more the pool can store in this layout; null without a known limit, and
+                  How much more fits in its storage class and where that overflows; null without a known limit, and
                   absent if unknown
               warning:
                 type: [string, "null"]

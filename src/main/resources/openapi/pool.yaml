@@ -171,7 +171,11 @@ components:
           items:
             type: object
             properties:
-              layout: {type: string, description: "Such as 4+2, 4+2/refuse or replicated"}
+              layout: {type: string, description: "Such as 4+2, 4+2/refuse or replicated, and 2+1@fast in a storage class"}
+              overflow:
+                type: array
+                items: {type: string}
+                description: The storage classes into which it overflows, whose room the amounts include
               buckets: {type: integer}
               stored_bytes: {type: integer}
               retained_bytes: {type: integer, description: The part of stored_bytes that soft delete retains}
@@ -193,7 +197,47 @@ components:
               [layout, buckets, stored_bytes, capacity_bytes, usable_bytes, full_width_bytes,
                unusable_bytes, limited_by]
             additionalProperties: false
+        storage_classes:
+          type: array
+          description: Absent in a store without classes, in a plan, and while the catalog is unavailable
+          items: {$ref: "#/components/schemas/StorageClassStatus"}
       required: [origins, total_bytes, free_bytes, unknown_origins, default_layout, layouts]
+      additionalProperties: false
+
+    StorageClassStatus:
+      type: object
+      properties:
+        name: {type: string}
+        origins: {type: array, items: {type: string}}
+        layout: {type: string, description: In STANDARD that of the buckets with the most data}
+        overflow:
+          type: [object, "null"]
+          properties:
+            storage_class: {type: string}
+            percent: {type: integer}
+          required: [storage_class, percent]
+          additionalProperties: false
+        capacity_bytes: {type: [integer, "null"], description: What fits on its empty origins; null without a known limit}
+        usable_bytes: {type: [integer, "null"], description: How much more fits on them; null without a known limit}
+        full_in_seconds:
+          type: [integer, "null"]
+          description: Until it and its overflow are full, at most a year; null with too little history
+        contents:
+          type: [object, "null"]
+          description: Null while it is unknown
+          properties:
+            objects: {type: integer}
+            bytes: {type: integer}
+            survives_losses: {type: integer, description: "Of the weakest object, or of a new one; -1 if one is unreadable"}
+            waiting_objects: {type: integer, description: Versions that belong in the class but have shards outside it}
+            waiting_bytes: {type: integer}
+            wait_code:
+              type: [string, "null"]
+              description: "One of too-few-origins, full, budget-exhausted, unknown, healing-off, paused and queued"
+            wait_reason: {type: [string, "null"]}
+          required: [objects, bytes, survives_losses, waiting_objects, waiting_bytes, wait_code, wait_reason]
+          additionalProperties: false
+      required: [name, origins, layout, overflow, capacity_bytes, usable_bytes, full_in_seconds, contents]
       additionalProperties: false
 
     PoolPlanRequest:
@@ -208,6 +252,7 @@ components:
               size: {type: [integer, string], description: "Bytes, or a size such as 4TB"}
               node: {type: string, description: Required in a cluster; may be a new node}
               domain: {type: string, description: Default a failure domain of its own}
+              storage_class: {type: string, description: Default none}
             required: [size]
             additionalProperties: false
         remove: {type: array, items: {type: string}}
@@ -236,7 +281,7 @@ components:
             data_fits: {type: boolean, description: Whether the present data fits in its layouts}
             used_ratio:
               type: [number, "null"]
-              description: The part of the pool that it takes; null if a layout does not fit
+              description: The part of the pool or of its fullest storage class that it takes; null if a layout does not fit
             layouts:
               type: array
               items:

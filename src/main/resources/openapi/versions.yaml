@@ -217,7 +217,7 @@ components:
           items: {$ref: "#/components/schemas/PrefixUsage"}
         unfinished:
           description: The folder that continues in the next page, with its sums so far
-          oneOf: [{$ref: "#/components/schemas/PrefixUsage"}, {type: "null"}]
+          anyOf: [{$ref: "#/components/schemas/PrefixUsage"}, {type: "null"}]
         direct: {$ref: "#/components/schemas/PrefixUsage", description: The versions of this page that are in no folder}
         total: {$ref: "#/components/schemas/PrefixUsage", description: All versions of this page}
         next: {type: [string, "null"]}

@@ -1,11 +1,14 @@
 package io.kintsugi.testing;
 
+import io.kintsugi.common.capacity.ClassCapacities;
 import io.kintsugi.common.capacity.PoolCapacity;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.model.bucket.BucketQuota;
 import io.kintsugi.contract.model.bucket.BucketUsage;
 import io.kintsugi.contract.model.bucket.LayoutMode;
 import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginCapacityContract.OriginSpace;
@@ -14,6 +17,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
 
@@ -40,6 +44,27 @@ public final class TestPools {
         origins.stream()
             .map(origin -> new OriginSpace(origin, origin.online(), 0, 0, null))
             .toArray(OriginSpace[]::new));
+  }
+
+  public static ClassCapacities withoutClasses(PoolCapacity pool) {
+    return new ClassCapacities(pool.space(), StorageClasses.NONE);
+  }
+
+  /// Returns the class `fast`, 2+1 on the disks `s0` to `s2` of 100 GB, beside the empty disks `h0`
+  /// to `h5` of 1,000 GB in the built-in class.
+  public static ClassCapacities withFastClass(long usedPerDisk, boolean overflows) {
+    var origins = new ArrayList<OriginSpace>();
+    var ids = List.of("s0", "s1", "s2");
+    for (var id : ids) {
+      var disk = disk(id, 100, usedPerDisk);
+      origins.add(
+          new OriginSpace(disk.state().withStorageClass("fast"), true, 0, disk.usedBytes(), null));
+    }
+    IntStream.range(0, 6).forEach(i -> origins.add(disk("h" + i, 1000, 0)));
+    var fast =
+        StorageClass.of("fast", ids, layout("2+1"))
+            .withOverflow(overflows ? new StorageClass.Overflow(StorageClass.STANDARD, 80) : null);
+    return new ClassCapacities(new PoolSpace(origins, 1), new StorageClasses(List.of(fast)));
   }
 
   public static OriginSpace disk(String id, long size, long used) {

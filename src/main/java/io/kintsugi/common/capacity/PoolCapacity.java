@@ -9,7 +9,6 @@ import io.kintsugi.contract.origin.OriginCapacityContract.PoolSpace;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.format.ErasureGeometry;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -132,27 +131,13 @@ public final class PoolCapacity {
     return BucketLayout.of(bucket, small ? new ErasureLayout(1, layout.m()) : layout);
   }
 
-  /// Returns the layouts of the buckets, the one with the most data first. Without buckets, returns
-  /// the default layout.
-  public List<LayoutCapacity> layouts(List<Bucket> buckets) {
-    var byLayout =
-        buckets.isEmpty()
-            ? Map.of(
-                new BucketLayout(defaultLayout(), BucketLayout.Kind.DEGRADE), List.<Bucket>of())
-            : buckets.stream().collect(Collectors.groupingBy(BucketLayout::of));
+  LayoutCapacity capacityOf(BucketLayout layout, long storedBytes) {
     var total = CapacityModel.ofTotalSpace(space.origins(), writeTopology());
-    return byLayout.entrySet().stream()
-        .map(entry ->
-            new LayoutCapacity(
-                entry.getKey(),
-                entry.getValue().stream().mapToLong(bucket -> bucket.usage().storedBytes()).sum(),
-                total.estimate(entry.getKey(), space.minReplicas()).usableBytes(),
-                free(entry.getKey())))
-        .sorted(
-            Comparator.comparingLong(LayoutCapacity::storedBytes)
-                .reversed()
-                .thenComparing(capacity -> capacity.layout().label()))
-        .toList();
+    return new LayoutCapacity(
+        layout,
+        storedBytes,
+        total.estimate(layout, space.minReplicas()).usableBytes(),
+        free(layout));
   }
 
   public RawSpace rawSpace() {

@@ -2,9 +2,8 @@ package io.kintsugi.common.health;
 
 import static java.util.Objects.requireNonNullElse;
 
-import io.kintsugi.common.capacity.BucketLayout;
-import io.kintsugi.common.capacity.LayoutAdvisor;
-import io.kintsugi.common.capacity.PoolCapacity;
+import io.kintsugi.common.capacity.ClassCapacities;
+import io.kintsugi.common.capacity.StorageClassStatus;
 import io.kintsugi.common.health.HealthSurvey.HealthSnapshot;
 import io.kintsugi.common.health.SafetyFinding.Level;
 import io.kintsugi.common.health.SafetyInputs.Replication;
@@ -22,6 +21,7 @@ import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
 import io.kintsugi.contract.importer.ReplicationContract.SiteStatus;
 import io.kintsugi.contract.model.bucket.LayoutMode;
 import io.kintsugi.contract.model.heal.OutageState;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.model.task.RunState;
 import io.kintsugi.contract.model.task.TaskState;
 import io.kintsugi.contract.model.task.TaskSummary;
@@ -51,6 +51,8 @@ import org.jspecify.annotations.Nullable;
 @Pure
 public final class SafetyAssessment {
   private static final int MAX_FINDINGS = 50;
+  private static final double FILLING_RATIO = 0.8;
+  private static final double FULL_RATIO = 0.95;
   private static final Duration MAX_REPLICA_LAG = Duration.ofMinutes(15);
 
   /// The inputs without which the state of the data is unknown.
@@ -114,7 +116,15 @@ public final class SafetyAssessment {
     judge(Source.HEAL_QUEUE, inputs.healQueue(), this::addHealQueue);
     addOrigins(health.origins(), requireNonNullElse(inputs.outages(), List.of()));
     addHealth(health);
-    judge(Source.POOL, inputs.pool(), pool -> addPool(pool.capacity(), pool.buckets()));
+    judge(
+        Source.POOL,
+        inputs.pool(),
+        pool -> {
+          addPool(pool.capacity(), pool.buckets());
+          addClasses(
+              StorageClassStatus.listAll(
+                  pool.capacity(), pool.buckets(), inputs.buckets(), health.policies()));
+        });
     judge(Source.REPLICATION, inputs.replication(), this::addReplication);
     var channels = inputs.channels();
     addChannels(requireNonNullElse(channels, List.of()));
@@ -166,15 +176,15 @@ public final class SafetyAssessment {
     count(
         SafetyCode.OBJECTS_WITHOUT_SPARE,
         used,
-        b -> hasLostParity(b) && !isOnlyConcentrated(b) ? b.countWithoutSpare() : 0);
-    count(
-        SafetyCode.OBJECTS_WITHOUT_PARITY,
-        used,
-        b -> b.layout().m() == 0 ? b.countWithoutSpare() : 0);
+        b -> b.countDegraded() > 0 && !isOnlyConcentrated(b) ? countLostSpare(b) : 0);
+    count(SafetyCode.OBJECTS_WITHOUT_PARITY, used, BucketDurability::countWithoutParity);
     count(SafetyCode.OBJECTS_CONCENTRATED, used, BucketDurability::concentratedObjects);
     count(
         SafetyCode.OBJECTS_DEGRADED, used, bucket -> bucket.countDegraded() - bucket.countBelow(0));
-    count(SafetyCode.UPLOADS_WITHOUT_SPARE, used, b -> onlyUploads(b) ? b.countWithoutSpare() : 0);
+    count(
+        SafetyCode.UPLOADS_WITHOUT_SPARE,
+        used,
+        b -> b.countDegraded() == 0 ? countLostSpare(b) : 0);
     count(SafetyCode.OBJECTS_UPLOADING, used, bucket -> bucket.awaitingUpload().otherwiseIntact());
     count(
         SafetyCode.OBJECTS_NEED_EVERY_NODE,
@@ -192,18 +202,15 @@ public final class SafetyAssessment {
     }
   }
 
-  private static boolean hasLostParity(BucketDurability bucket) {
-    return bucket.layout().m() > 0 && bucket.countDegraded() > 0;
+  /// Counts the objects that lack the spare shard which their layout should give them.
+  private static long countLostSpare(BucketDurability bucket) {
+    return bucket.countWithoutSpare() - bucket.countWithoutParity();
   }
 
   /// Shards with one `domain` label count as one, so a new label takes the spare from intact data.
   private static boolean isOnlyConcentrated(BucketDurability bucket) {
     return bucket.unreachableOrigins().isEmpty()
         && bucket.concentratedObjects() == bucket.countWithoutSpare();
-  }
-
-  private static boolean onlyUploads(BucketDurability bucket) {
-    return bucket.layout().m() > 0 && bucket.countDegraded() == 0;
   }
 
   private void count(
@@ -268,30 +275,62 @@ public final class SafetyAssessment {
     return origin.canFlush() ? null : SafetyCode.ORIGIN_CANNOT_FLUSH;
   }
 
-  /// Judges the room in the pool, for which one bucket of each layout suffices.
-  private void addPool(PoolCapacity pool, List<Bucket> buckets) {
-    var rooms = pool.layouts(buckets);
-    var ratios = rooms.stream().map(room -> room.usedRatio()).toList();
-    var unwritable =
-        rooms.stream()
-            .filter(room -> Double.isNaN(room.usedRatio()))
-            .map(room -> room.layout())
-            .toList();
-    var refusing = buckets.stream().filter(bucket -> unwritable.contains(BucketLayout.of(bucket)));
-    add(
-        SafetyCode.POOL_UNWRITABLE,
-        buckets.isEmpty() && !unwritable.isEmpty()
-            ? List.of("new buckets")
-            : refusing.map(Bucket::name).toList(),
-        "");
-    double used = ratios.stream().filter(ratio -> !ratio.isNaN()).reduce(0.0, Math::max);
-    if (used >= 0.8) {
-      add(used >= 0.95 ? SafetyCode.POOL_FULL : SafetyCode.POOL_FILLING, List.of("pool"), used);
+  /// Judges the room for writes, for which one bucket of each class and layout suffices.
+  private void addPool(ClassCapacities pool, List<Bucket> buckets) {
+    var rooms = pool.rooms(buckets);
+    var refusing = new HashSet<Bucket>();
+    var unwritable = new ArrayList<String>();
+    var usedByClass = new TreeMap<String, Double>();
+    for (var room : rooms) {
+      var name = room.storageClass();
+      double used = room.capacity().usedRatio();
+      if (!Double.isNaN(used)) {
+        usedByClass.merge(name, used, Math::max);
+      } else if (!room.buckets().isEmpty()) {
+        refusing.addAll(room.buckets());
+      } else if (!name.equals(StorageClass.STANDARD)) {
+        unwritable.add("storage class " + name);
+      } else if (buckets.isEmpty() && name.equals(pool.classes().defaultClass())) {
+        unwritable.add("new buckets");
+      }
     }
-    var advisor = new LayoutAdvisor(pool, buckets, false);
-    var weak = buckets.stream().filter(bucket -> advisor.findSafer(bucket) != null).toList();
+    unwritable.addAll(0, buckets.stream().filter(refusing::contains).map(Bucket::name).toList());
+    add(SafetyCode.POOL_UNWRITABLE, unwritable, "");
+    usedByClass.forEach((name, used) -> {
+      if (used >= FILLING_RATIO && pool.classes().isEmpty()) {
+        add(
+            used >= FULL_RATIO ? SafetyCode.POOL_FULL : SafetyCode.POOL_FILLING,
+            List.of("pool"),
+            used);
+      } else if (used >= FILLING_RATIO) {
+        add(
+            used >= FULL_RATIO ? SafetyCode.CLASS_FULL : SafetyCode.CLASS_FILLING,
+            List.of(name),
+            used);
+      }
+    });
+    var advisor = pool.advisor(buckets);
+    var weak =
+        buckets.stream()
+            .filter(bucket -> pool.usesOwnLayout(bucket) && advisor.findSafer(bucket) != null)
+            .toList();
     long fixed = weak.stream().filter(bucket -> bucket.layoutMode() == LayoutMode.FIXED).count();
     add(SafetyCode.BUCKETS_UNDERPROTECTED, weak.stream().map(Bucket::name).toList(), fixed);
+  }
+
+  private void addClasses(List<StorageClassStatus> classes) {
+    for (var status : classes) {
+      var subject = List.of(status.name());
+      // NaN means that too few of its origins are in service.
+      double used = status.room().usedRatio();
+      if (status.overflow() != null && (Double.isNaN(used) || used >= FULL_RATIO)) {
+        add(SafetyCode.CLASS_OVERFLOWING, subject, status.overflow().storageClass());
+      }
+      var reason = status.contents() == null ? null : status.contents().waitReason();
+      if (reason != null && reason.isBlocked()) {
+        add(SafetyCode.CLASS_MOVES_BLOCKED, subject, reason.text());
+      }
+    }
   }
 
   private void addReplication(Replication replication) {

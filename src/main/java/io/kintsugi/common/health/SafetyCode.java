@@ -48,6 +48,10 @@ public enum SafetyCode implements LabeledEnum {
   POOL_FULL,
   POOL_UNWRITABLE,
   POOL_FILLING,
+  CLASS_FULL,
+  CLASS_FILLING,
+  CLASS_OVERFLOWING,
+  CLASS_MOVES_BLOCKED,
 
   REPLICA_BEHIND,
   REPLICA_INCOMPLETE,
@@ -91,8 +95,8 @@ public enum SafetyCode implements LabeledEnum {
   List<String> explains() {
     return switch (this) {
       case SEGMENTS_UNRECOVERABLE -> List.of("heal");
-      case POOL_FILLING -> List.of("StorageCapacityWarning");
-      case POOL_FULL -> List.of("StorageCapacityWarning", "StorageCapacityCritical");
+      case POOL_FILLING, CLASS_FILLING -> List.of("StorageCapacityWarning");
+      case POOL_FULL, CLASS_FULL -> List.of("StorageCapacityWarning", "StorageCapacityCritical");
       case REPLICA_BEHIND, REPLICA_INCOMPLETE -> List.of("ReplicaBehind");
       case CHANNELS_FAILING -> List.of("ChannelFailing");
       case DATE_UNCONFIRMED -> List.of("DateUnconfirmed");

@@ -1,6 +1,6 @@
 package io.kintsugi.common.health;
 
-import io.kintsugi.common.capacity.PoolCapacity;
+import io.kintsugi.common.capacity.ClassCapacities;
 import io.kintsugi.common.health.HealthSurvey.HealthSnapshot;
 import io.kintsugi.contract.alert.Alert;
 import io.kintsugi.contract.alert.AlertContract.ChannelInfo;
@@ -52,7 +52,7 @@ public record SafetyInputs(
   }
 
   /// The capacity of the pool, and one bucket of each layout.
-  public record PoolRoom(PoolCapacity capacity, List<Bucket> buckets) {}
+  public record PoolRoom(ClassCapacities capacity, List<Bucket> buckets) {}
 
   /// The state of site replication.
   ///

@@ -739,6 +739,14 @@ public final class CatalogContract {
     public DurabilityReport {
       buckets = List.copyOf(buckets);
     }
+
+    /// Returns each bucket's share of a storage class.
+    public List<ClassShare> sharesOf(String storageClass) {
+      return buckets.stream()
+          .flatMap(bucket -> bucket.classes().stream())
+          .filter(share -> share.storageClass().equals(storageClass))
+          .toList();
+    }
   }
 
   /// Samples the given buckets, or all if that is null.
@@ -774,6 +782,7 @@ public final class CatalogContract {
   ///   uploaded
   /// @param concentratedObjects those that have spare shards but would not survive the loss of one
   ///   failure domain; 0 if the pool has only one
+  /// @param classes those that hold or await its data; empty in a store without storage classes
   public record BucketDurability(
       String bucket,
       ErasureLayout layout,
@@ -787,9 +796,43 @@ public final class CatalogContract {
       @Nullable Integer survivesNodeLosses,
       @Nullable Integer survivesZoneLosses,
       AwaitingUpload awaitingUpload,
-      long concentratedObjects) {
+      long concentratedObjects,
+      List<ClassShare> classes) {
+
+    /// Describes a bucket in a store without storage classes.
+    public BucketDurability(
+        String bucket,
+        ErasureLayout layout,
+        long objects,
+        long bytes,
+        int survivesLosses,
+        Map<String, Long> objectsByRedundancy,
+        @Nullable Instant oldestVerified,
+        boolean oldestIsVerified,
+        List<String> unreachableOrigins,
+        @Nullable Integer survivesNodeLosses,
+        @Nullable Integer survivesZoneLosses,
+        AwaitingUpload awaitingUpload,
+        long concentratedObjects) {
+      this(
+          bucket,
+          layout,
+          objects,
+          bytes,
+          survivesLosses,
+          objectsByRedundancy,
+          oldestVerified,
+          oldestIsVerified,
+          unreachableOrigins,
+          survivesNodeLosses,
+          survivesZoneLosses,
+          awaitingUpload,
+          concentratedObjects,
+          List.of());
+    }
 
     public BucketDurability {
+      classes = List.copyOf(classes);
       objectsByRedundancy = Map.copyOf(objectsByRedundancy);
       unreachableOrigins = List.copyOf(unreachableOrigins);
     }
@@ -817,9 +860,39 @@ public final class CatalogContract {
 
     /// Counts the objects that lack redundancy for another reason than a pending upload.
     public long countDegraded() {
-      return countBelow(layout.m()) - awaitingUpload.otherwiseIntact();
+      long reduced =
+          classes.isEmpty()
+              ? countBelow(layout.m())
+              : classes.stream().mapToLong(ClassShare::reducedObjects).sum();
+      return reduced - awaitingUpload.otherwiseIntact();
+    }
+
+    /// Counts the objects that have no spare shard because their layout has none.
+    public long countWithoutParity() {
+      if (classes.isEmpty()) {
+        return layout.m() == 0 ? countWithoutSpare() : 0;
+      }
+      return classes.stream().mapToLong(ClassShare::objectsWithoutParity).sum();
     }
   }
+
+  /// The part of a bucket that concerns one storage class. An object that is moving counts in its
+  /// old class, and waits for the new one, until its last segment has moved.
+  ///
+  /// @param layout that of the bucket's data in this class
+  /// @param reducedObjects those with fewer spare shards than their layout gives
+  /// @param survivesLosses of the weakest segment; null if the class holds none
+  /// @param waitingObjects those that belong in this class, but have shards outside it
+  public record ClassShare(
+      String storageClass,
+      ErasureLayout layout,
+      long objects,
+      long bytes,
+      long reducedObjects,
+      long objectsWithoutParity,
+      @Nullable Integer survivesLosses,
+      long waitingObjects,
+      long waitingBytes) {}
 
   private CatalogContract() {}
 }

@@ -48,6 +48,11 @@ public final class MetricsContract {
       new RpcMethod<>(
           "metrics.call.status.v1", SubsystemStatus.GetStatus.class, SubsystemStatus.class);
 
+  /// Responds from memory.
+  public static final RpcMethod<GetPoolForecast, PoolForecast> GET_POOL_FORECAST =
+      new RpcMethod<>(
+          "metrics.call.get-pool-forecast.v1", GetPoolForecast.class, PoolForecast.class);
+
   /// Lists the metrics that the series queries know.
   public static final RpcMethod<ListMetricNames, MetricNames> LIST_METRIC_NAMES =
       new RpcMethod<>(
@@ -236,6 +241,15 @@ public final class MetricsContract {
 
     public SeriesValue(Map<String, String> labels, double value, boolean partial) {
       this(labels, value, partial, null);
+    }
+  }
+
+  public record GetPoolForecast() {}
+
+  /// The time until each layout is full, at most a year. Omits those with too little history.
+  public record PoolForecast(Map<String, Long> secondsByLayout) {
+    public PoolForecast {
+      secondsByLayout = Map.copyOf(secondsByLayout);
     }
   }
 

@@ -2,11 +2,13 @@ package io.kintsugi.monitoring.metrics;
 
 import static java.util.Objects.requireNonNullElse;
 
-import io.kintsugi.common.capacity.LayoutAdvisor;
-import io.kintsugi.common.capacity.PoolCapacity;
+import io.kintsugi.common.capacity.ClassCapacities;
+import io.kintsugi.common.capacity.ClassCapacities.WriteRoom;
+import io.kintsugi.common.capacity.StorageClassStatus;
 import io.kintsugi.common.health.ServiceSurvey;
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.job.JobCollector;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract;
@@ -19,6 +21,8 @@ import io.kintsugi.contract.catalog.CatalogNodeContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract.ListNodeRows;
 import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
 import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRows;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract.ListStorageClasses;
 import io.kintsugi.contract.importer.ReplicationContract;
 import io.kintsugi.contract.importer.ReplicationContract.GetSite;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
@@ -133,7 +137,8 @@ final class ConditionCollector {
 
   private @Nullable List<NodeRow> nodes;
   private List<NodeInfo> respondingNodes = List.of();
-  private @Nullable PoolCapacity pool;
+  private @Nullable ClassCapacities pool;
+  private @Nullable StorageClasses classes;
   private @Nullable FenceState fence;
   private @Nullable DatabaseStatus database;
   private Survival survival = Survival.UNKNOWN;
@@ -196,12 +201,7 @@ final class ConditionCollector {
             request(DatabaseContract.GET_STATUS, new GetDatabaseStatus())
                 .onComplete(
                     result -> database = result.succeeded() ? result.result().status() : null));
-    poll(
-        "capacity",
-        () ->
-            request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace())
-                .onComplete(result ->
-                    pool = result.succeeded() ? new PoolCapacity(result.result()) : null));
+    poll("capacity", this::pollCapacity);
     poll("heal-history", this::pollHealRequests);
     poll(this::pollTransfers);
     bus.subscribe(ReplicationContract.SITE_ROLE_CHANGED, _ -> siteRoleChanged = true);
@@ -216,6 +216,20 @@ final class ConditionCollector {
     poll("unconfigured-origins", this::pollUnconfiguredOrigins);
     poll("file-origins", this::pollFileOrigins);
     bus.subscribe(OriginFileReadContract.FILE_ORIGIN_CHANGED, _ -> pollFileOrigins());
+  }
+
+  /// The classes change rarely, so the last known ones serve while the database is down.
+  private Future<?> pollCapacity() {
+    var space = request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
+    var defined =
+        request(CatalogStorageClassContract.LIST_STORAGE_CLASSES, new ListStorageClasses())
+            .map(list -> classes = new StorageClasses(list.classes()))
+            .recover(cause ->
+                classes == null ? Future.failedFuture(cause) : Future.succeededFuture(classes));
+    return Future.all(space, defined)
+        .onComplete(result ->
+            pool =
+                result.succeeded() ? new ClassCapacities(space.result(), defined.result()) : null);
   }
 
   /// A single node that does not replicate asks only once.
@@ -411,8 +425,8 @@ final class ConditionCollector {
       var withQuota = buckets.stream().filter(bucket -> bucket.quota().hasLimit());
       resources.put(BucketSeries.LABEL, withQuota.map(Bucket::name).toList());
       if (pool != null) {
-        resources.put(
-            "layout", pool.layouts(buckets).stream().map(room -> room.layout().label()).toList());
+        resources.put("layout", pool.rooms(buckets).stream().map(WriteRoom::label).toList());
+        resources.put("storage_class", pool.names(buckets));
       }
     }
     return resources;
@@ -437,8 +451,9 @@ final class ConditionCollector {
     if (pool == null || buckets == null) {
       return;
     }
-    for (var room : pool.layouts(buckets)) {
-      var labels = Map.of("layout", room.layout().label());
+    for (var writes : pool.rooms(buckets)) {
+      var room = writes.capacity();
+      var labels = Map.of("layout", writes.label());
       if (Double.isFinite(room.capacityBytes())) {
         sink.accept(ConditionGauge.POOL_USABLE_BYTES, labels, Math.rint(room.free().usableBytes()));
         sink.accept(ConditionGauge.POOL_CAPACITY_BYTES, labels, Math.rint(room.capacityBytes()));
@@ -447,9 +462,33 @@ final class ConditionCollector {
         sink.accept(ConditionGauge.POOL_USED_RATIO, labels, room.usedRatio());
       }
     }
-    var advisor = new LayoutAdvisor(pool, buckets, false);
-    long underprotected = buckets.stream().filter(advisor::needsAttention).count();
+    var advisor = pool.advisor(buckets);
+    long underprotected =
+        buckets.stream().filter(pool::usesOwnLayout).filter(advisor::needsAttention).count();
     sink.accept(ConditionGauge.BUCKETS_UNDERPROTECTED, Map.of(), (double) underprotected);
+    StorageClassStatus.listAll(pool, buckets, collector.durability(), null)
+        .forEach(status -> collectClass(status, sink));
+  }
+
+  private static void collectClass(StorageClassStatus status, GaugeSink sink) {
+    var labels = Map.of("storage_class", status.name());
+    var room = status.room();
+    if (Double.isFinite(room.capacityBytes())) {
+      sink.accept(
+          ConditionGauge.STORAGE_CLASS_USABLE_BYTES, labels, Math.rint(room.free().usableBytes()));
+      sink.accept(
+          ConditionGauge.STORAGE_CLASS_CAPACITY_BYTES, labels, Math.rint(room.capacityBytes()));
+    }
+    var held = status.contents();
+    if (held != null) {
+      boolean blocked = held.waitReason() != null && held.waitReason().isBlocked();
+      sink.accept(ConditionGauge.STORAGE_CLASS_STORED_BYTES, labels, (double) held.bytes());
+      sink.accept(ConditionGauge.STORAGE_CLASS_SURVIVES_LOSSES, labels, held.survivesLosses());
+      sink.accept(
+          ConditionGauge.STORAGE_CLASS_WAITING_OBJECTS, labels, (double) held.waitingObjects());
+      sink.accept(ConditionGauge.STORAGE_CLASS_WAITING_BYTES, labels, (double) held.waitingBytes());
+      sink.accept(ConditionGauge.STORAGE_CLASS_MOVES_BLOCKED, labels, blocked ? 1 : 0);
+    }
   }
 
   /// Collects the gauges that follow events, and that rules therefore read without sampling.

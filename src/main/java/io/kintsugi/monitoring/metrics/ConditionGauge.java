@@ -18,6 +18,13 @@ enum ConditionGauge {
   POOL_USABLE_BYTES("Data that still fits in the layout"),
   POOL_CAPACITY_BYTES("Data that would fit in the layout if the origins were empty"),
   POOL_USED_RATIO("Fraction of the layout's capacity that is no longer usable"),
+  STORAGE_CLASS_USABLE_BYTES("Data that still fits on the origins of the storage class"),
+  STORAGE_CLASS_CAPACITY_BYTES("Data that would fit in the storage class if it were empty"),
+  STORAGE_CLASS_STORED_BYTES("Size of the objects in the storage class"),
+  STORAGE_CLASS_SURVIVES_LOSSES("Losses that the weakest object in the storage class survives"),
+  STORAGE_CLASS_WAITING_OBJECTS("Objects that have yet to move into the storage class"),
+  STORAGE_CLASS_WAITING_BYTES("Size of the objects that have yet to move into the storage class"),
+  STORAGE_CLASS_MOVES_BLOCKED("1 if the storage class cannot take the objects that wait for it"),
   BUCKETS_UNDERPROTECTED("Buckets without a fixed layout that the pool could protect better"),
   BUCKET_QUOTA_USED_RATIO(
       "Used fraction of the bucket's byte or object quota, whichever is higher"),

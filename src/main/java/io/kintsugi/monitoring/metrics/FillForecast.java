@@ -12,6 +12,7 @@ import io.micrometer.core.instrument.Tags;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -62,6 +63,7 @@ final class FillForecast {
   private final Subject subject;
   private final MultiGauge gauge;
   private int consecutiveFailures;
+  private Map<String, Long> latest = Map.of();
 
   FillForecast(RuntimeEnvironment env, MeterRegistry registry, Subject subject) {
     this.subject = subject;
@@ -94,18 +96,25 @@ final class FillForecast {
         .otherwise(List.of())
         .map(groups -> {
           var rows = new ArrayList<MultiGauge.Row<?>>();
+          var secondsByLabel = new HashMap<String, Long>();
           for (var group : groups) {
             var hours = group.windows();
             if (hours.size() >= MIN_HOURS && hours.getLast().endMillis() > now - HOUR_MILLIS) {
-              rows.add(
-                  MultiGauge.Row.of(
-                      Tags.of(subject.label, group.labels().getOrDefault(subject.label, "")),
-                      secondsUntilFull(subject, hours)));
+              var label = group.labels().getOrDefault(subject.label, "");
+              double seconds = secondsUntilFull(subject, hours);
+              rows.add(MultiGauge.Row.of(Tags.of(subject.label, label), seconds));
+              secondsByLabel.put(label, Math.round(seconds));
             }
           }
           gauge.register(rows, true);
+          latest = secondsByLabel;
           return consecutiveFailures < 2;
         });
+  }
+
+  /// Returns the seconds until full as of the last refresh, by the subject's label.
+  Map<String, Long> latest() {
+    return latest;
   }
 
   static double secondsUntilFull(Subject subject, List<WindowSummary> usage) {

@@ -87,6 +87,11 @@ public final class MetricsVerticle extends FeatureVerticle<MetricsVerticle.Setti
         .start();
     for (var subject : FillForecast.Subject.values()) {
       var forecast = new FillForecast(env, prometheus.registry(), subject);
+      if (subject == FillForecast.Subject.POOL) {
+        bus.handle(
+            MetricsContract.GET_POOL_FORECAST,
+            _ -> Future.succeededFuture(new MetricsContract.PoolForecast(forecast.latest())));
+      }
       env.every(
           historyInterval.multipliedBy(5),
           () -> forecast.refresh().onSuccess(known -> conditions.onForecast(subject, known)));

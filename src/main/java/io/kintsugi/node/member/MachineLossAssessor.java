@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNullElse;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import com.fasterxml.jackson.annotation.JsonProperty;
+import io.kintsugi.common.capacity.ClassCapacitiesLoader;
 import io.kintsugi.common.health.ServiceSurvey;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
@@ -28,6 +29,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.HashSet;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /// Keeps the observations behind the [MachineLossVerdict] current. One that is missing or too old
@@ -97,7 +99,9 @@ final class MachineLossAssessor {
         bus.request(
             CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.ONE_PER_LAYOUT), TIMEOUT_MILLIS);
     var shards = bus.request(CatalogContract.GET_DURABILITY, new GetDurability(), TIMEOUT_MILLIS);
-    Future.join(list, infos, origins, buckets, shards)
+    var classes =
+        ClassCapacitiesLoader.loadClasses(bus).timeout(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+    Future.join(list, infos, origins, buckets, shards, classes)
         .onComplete(_ -> {
           observedNanos = startedNanos;
           observation =
@@ -108,7 +112,8 @@ final class MachineLossAssessor {
                       infos.result(),
                       origins.result().origins(),
                       buckets.result(),
-                      shards.result());
+                      shards.result(),
+                      classes.result());
           env.after(SURVEY_INTERVAL, this::survey);
         });
   }

@@ -7,6 +7,7 @@ import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.health.QuorumCheck;
 import io.kintsugi.common.placement.OriginRank;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.catalog.CatalogContract.BucketList;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
 import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
@@ -41,7 +42,8 @@ final class MachineLossPolicy {
       List<NodeInfo> responding,
       List<OriginState> origins,
       @Nullable BucketList buckets,
-      @Nullable DurabilityReport durability) {}
+      @Nullable DurabilityReport durability,
+      @Nullable StorageClasses classes) {}
 
   private final Set<String> reachable;
   private final Instant now;
@@ -64,14 +66,17 @@ final class MachineLossPolicy {
       judgeDatabase(seen.nodes().database());
       judgeCertificates(seen);
     }
-    if (seen == null || seen.buckets() == null || seen.durability() == null) {
+    if (seen == null
+        || seen.buckets() == null
+        || seen.durability() == null
+        || seen.classes() == null) {
       add(
           UNKNOWN,
           "The catalog has not reported where the shards are.",
           "Check the state of the catalog (`kintsugi system catalog`).");
     } else {
       judgeShards(seen.durability(), seen.origins());
-      judgeWrites(seen.buckets(), seen.origins());
+      judgeWrites(seen.buckets(), seen.classes(), seen.origins());
     }
     findings.sort(Comparator.comparing(RiskFinding::survives).reversed());
     var worst = findings.isEmpty() ? YES : findings.getFirst().survives();
@@ -173,8 +178,12 @@ final class MachineLossPolicy {
                 "Wait for the repair. If there is none, check the redundancy of the bucket (`kintsugi durability`)."));
   }
 
-  private void judgeWrites(BucketList buckets, List<OriginState> origins) {
-    int needed = buckets.buckets().stream().mapToInt(QuorumCheck::minOrigins).max().orElse(1);
+  private void judgeWrites(BucketList buckets, StorageClasses classes, List<OriginState> origins) {
+    var needs =
+        buckets.buckets().stream()
+            .map(bucket -> QuorumCheck.listNeeds(bucket, classes))
+            .distinct()
+            .toList();
     var usable = origins.stream().filter(OriginRank::acceptsShards).toList();
     for (var lost : new TreeSet<>(reachable)) {
       var left = usable.stream().filter(origin -> !lost.equals(origin.attachedNode())).toList();
@@ -183,7 +192,14 @@ final class MachineLossPolicy {
               .map(origin -> requireNonNullElse(origin.attachedNode(), "/" + origin.id()))
               .distinct()
               .count();
-      if (!origins.isEmpty() && (left.size() < needed || places < MIN_MACHINES - 1)) {
+      boolean writable =
+          needs.stream()
+              .allMatch(choices ->
+                  choices.stream()
+                      .anyMatch(need ->
+                          StorageClasses.originsOf(need.storageClass(), left).size()
+                              >= need.origins()));
+      if (!origins.isEmpty() && (!writable || places < MIN_MACHINES - 1)) {
         add(
             NO,
             "Without %s, too few disks would accept writes.".formatted(lost),

@@ -18,6 +18,7 @@ const CONTROLS = Object.entries({
   'origin-': 'origins',
   'shared-device': 'origins',
   'pool-': 'plan',
+  'class-': 'origins',
   'buckets-': 'buckets',
   'alerts-': 'alerts',
   'channels-': 'channels',

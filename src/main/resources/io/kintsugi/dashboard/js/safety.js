@@ -34,6 +34,8 @@ export function countObjects(bucket) {
     if (Number(spare) < 0) counts.unreadable += objects;
     else if (Number(spare) < bucket.layout.m) counts.reduced += objects;
   }
+  // Each storage class has its own parity.
+  if (bucket.storage_classes) counts.reduced = bucket.storage_classes.reduce((sum, share) => sum + share.reduced_objects, -counts.unreadable);
   const uploading = bucket.awaiting_upload?.otherwise_intact ?? 0;
   return { ...counts, reduced: counts.reduced - uploading, uploading };
 }

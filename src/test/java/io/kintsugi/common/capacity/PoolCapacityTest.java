@@ -52,7 +52,7 @@ class PoolCapacityTest {
             TestPools.disk("a", 90, 90),
             TestPools.disk("b", 110, 110),
             TestPools.disk("c", 2000, 110));
-    var room = pool.layouts(List.of()).getFirst();
+    var room = TestPools.withoutClasses(pool).rooms(List.of()).getFirst().capacity();
     assertThat(room.usedRatio()).isEqualTo(1);
     assertThat(room.free().limitingOrigins()).containsExactly("a", "b");
     assertThat(room.free().unusableBytes()).isCloseTo(1890.0 * GB, within(1e3));

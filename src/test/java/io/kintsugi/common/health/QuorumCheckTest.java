@@ -8,6 +8,8 @@ import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.BucketList;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract.StorageClassList;
 import io.kintsugi.contract.model.bucket.BucketQuota;
 import io.kintsugi.contract.model.bucket.BucketUsage;
 import io.kintsugi.contract.model.bucket.LayoutMode;
@@ -23,6 +25,8 @@ import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.testing.FakeCatalogStorageClasses;
+import io.kintsugi.testing.TestPools;
 import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -75,8 +79,33 @@ class QuorumCheckTest {
         .handle(
             CatalogContract.LIST_BUCKETS,
             _ -> Future.succeededFuture(new BucketList(List.of(bucket), Map.of())));
+    new FakeCatalogStorageClasses(_ -> false).register(env.bus());
     env.bus().handle(OriginContract.PLACE_SHARDS, _ -> Future.succeededFuture(placement));
     env.bus().registered().await();
+
+    assertThat(new QuorumCheck(env).canWrite().await()).isEqualTo(expected);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"2, false, true", "1, false, false", "0, false, false", "0, true, true"})
+  void writesNeedTheOriginsOfTheClassOrOfItsOverflow(
+      int fast, boolean overflows, boolean expected) {
+    var classes = new StorageClassList(TestPools.withFastClass(0, overflows).classes().defined());
+    var bucket = TestPools.bucket("b", "4+2", LayoutMode.FIXED, 0).inClass("fast", LAYOUT);
+    var bus = env.bus();
+    bus.handle(
+        CatalogStorageClassContract.LIST_STORAGE_CLASSES, _ -> Future.succeededFuture(classes));
+    bus.handle(
+        CatalogContract.LIST_BUCKETS,
+        _ -> Future.succeededFuture(new BucketList(List.of(bucket), Map.of())));
+    bus.handle(
+        OriginContract.PLACE_SHARDS,
+        request -> {
+          int count = "fast".equals(request.storageClass()) ? fast : 6;
+          var origins = Collections.nCopies(count, new OriginRef("a", "0"));
+          return Future.succeededFuture(new Placement(origins, count, 0, null, null, null));
+        });
+    bus.registered().await();
 
     assertThat(new QuorumCheck(env).canWrite().await()).isEqualTo(expected);
   }

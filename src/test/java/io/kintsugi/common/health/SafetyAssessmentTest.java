@@ -2,6 +2,7 @@ package io.kintsugi.common.health;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.common.health.HealthSurvey.HealthSnapshot;
 import io.kintsugi.common.health.SafetyFinding.Level;
 import io.kintsugi.common.health.SafetyInputs.PoolRoom;
@@ -15,7 +16,9 @@ import io.kintsugi.contract.alert.AlertSource;
 import io.kintsugi.contract.alert.AlertState;
 import io.kintsugi.contract.alert.ChannelType;
 import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
+import io.kintsugi.contract.catalog.CatalogContract.ClassShare;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealQueueStats;
 import io.kintsugi.contract.importer.ReplicationContract.SiteOptions;
@@ -64,7 +67,7 @@ public class SafetyAssessmentTest {
   private HealQueueStats healQueue = new HealQueueStats(0, 0, 0, 0, 0, 0);
   private boolean rebuildBlocked;
   private List<OriginOutage> outages = List.of();
-  private PoolRoom pool = new PoolRoom(TestPools.ofSizes(100, 100), List.of());
+  private PoolRoom pool = poolRoom(TestPools.ofSizes(100, 100), List.of());
   private Replication replication = Replication.NONE;
   private @Nullable List<Alert> alerts = List.of();
   private @Nullable List<ChannelInfo> channels = List.of();
@@ -74,6 +77,10 @@ public class SafetyAssessmentTest {
   private static HealthSnapshot health(List<OriginState> origins) {
     var database = new DatabaseReport(null, null);
     return new HealthSnapshot(List.of(), List.of(), origins, List.of(), database, null, null, null);
+  }
+
+  private static PoolRoom poolRoom(PoolCapacity capacity, List<Bucket> buckets) {
+    return new PoolRoom(TestPools.withoutClasses(capacity), buckets);
   }
 
   private SafetyAssessment assess() {
@@ -300,16 +307,83 @@ public class SafetyAssessmentTest {
   @CsvSource({"AUTO, They follow the pool", "FIXED, Let them follow the pool"})
   void adviceForAWeakLayoutFitsItsMode(LayoutMode mode, String advice) {
     var disks = TestPools.ofSizes(100, 100, 100, 100, 100, 100, 100, 100);
-    pool = new PoolRoom(disks, List.of(TestPools.bucket("a", "1+1", mode, 1)));
+    pool = poolRoom(disks, List.of(TestPools.bucket("a", "1+1", mode, 1)));
     assertThat(assess().verdict().findings().getFirst().remedy())
         .startsWith(advice)
         .contains(" (`kintsugi buckets set a --layout auto`). ");
   }
 
+  /// The bucket's own layout is weak, but its class decides.
+  private void givenBucketInFastClass(long usedPerDisk, boolean overflows) {
+    var bucket = TestPools.bucket("a", "1+0", LayoutMode.AUTO, 1);
+    pool =
+        new PoolRoom(
+            TestPools.withFastClass(usedPerDisk, overflows),
+            List.of(bucket.inClass("fast", bucket.layout())));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "10, false, ''",
+    "85, false, class-filling",
+    "99, false, class-full",
+    "85, true, ''",
+    "100, true, class-overflowing"
+  })
+  void fullClassIsAnEmergencyOnlyWithoutOverflow(long used, boolean overflows, String expected) {
+    givenBucketInFastClass(used, overflows);
+    assertThat(String.join(",", codes())).isEqualTo(expected);
+  }
+
+  private void givenShares(Map<String, Long> bySpare, ClassShare... shares) {
+    var bucket =
+        new BucketDurability(
+            "a",
+            new ErasureLayout(4, 2),
+            9,
+            9,
+            0,
+            bySpare,
+            AT,
+            true,
+            List.of(),
+            null,
+            null,
+            AwaitingUpload.NONE,
+            0,
+            List.of(shares));
+    durability = new DurabilityReport(List.of(bucket), 9, 9, AT);
+  }
+
+  @Test
+  void objectsAreJudgedByTheParityOfTheClassThatHoldsThem() {
+    givenBucketInFastClass(10, false);
+    var layout = new ErasureLayout(2, 1);
+    givenShares(Map.of("1", 9L), new ClassShare("fast", layout, 9, 9, 0, 0, 1, 0, 0));
+    assertThat(codes()).isEmpty();
+    givenShares(Map.of("0", 9L), new ClassShare("fast", layout, 9, 9, 9, 0, 0, 0, 0));
+    assertThat(codes()).containsExactly("objects-without-spare", "objects-degraded");
+    givenShares(
+        Map.of("0", 9L), new ClassShare("fast", new ErasureLayout(3, 0), 9, 9, 0, 9, 0, 0, 0));
+    assertThat(codes()).containsExactly("objects-without-parity");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"100, 2+1, the class is full", "10, 3+1, too few of its origins are in service"})
+  void blockedMovesNameTheirReason(long used, String layout, String reason) {
+    givenBucketInFastClass(used, true);
+    givenShares(
+        Map.of("2", 9L), new ClassShare("fast", TestPools.layout(layout), 0, 0, 0, 0, null, 9, 9));
+    assertThat(assess().verdict().summary())
+        .isEqualTo(
+            "Your data is intact, but data cannot move into the storage class fast, because %s.",
+            reason);
+  }
+
   @Test
   void poolWithTooFewOriginsIsNotCalledFull() {
     pool =
-        new PoolRoom(
+        poolRoom(
             TestPools.ofSizes(100, 100),
             List.of(
                 TestPools.bucket("a", "3+2", LayoutMode.FIXED, 1),
@@ -328,7 +402,7 @@ public class SafetyAssessmentTest {
         new HealthSnapshot(
             List.of(scanner), List.of(), List.of(), List.of(), database, null, stopped, null);
     pool =
-        new PoolRoom(
+        poolRoom(
             TestPools.of(TestPools.disk("a", 100, 99), TestPools.disk("b", 100, 99)), List.of());
     assertThat(codes())
         .containsExactly(
@@ -423,7 +497,7 @@ public class SafetyAssessmentTest {
   @Test
   void fullPoolIsNotRepeatedAsAnAlert() {
     pool =
-        new PoolRoom(
+        poolRoom(
             TestPools.of(TestPools.disk("a", 100, 99), TestPools.disk("b", 100, 99)), List.of());
     alerts = List.of(criticalAlert("StorageCapacityCritical"));
     assertThat(codes()).containsExactly("pool-full");

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.monitoring.alert.rule.BuiltInRules;
+import io.kintsugi.tool.cli.CliResult;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -11,8 +12,11 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.openqa.selenium.By;
@@ -20,6 +24,7 @@ import org.openqa.selenium.Keys;
 
 /// Tests the overview's verdict, and the controls of tasks, origins and the pool, and what all
 /// tables and dialogs share.
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class DashboardOverviewIT extends DashboardFixture {
   /// The inputs of the overview for a healthy system. The statements at `CHANGE` change its
   /// responses `d` or, to make one fail, its inputs `i`.
@@ -75,6 +80,52 @@ class DashboardOverviewIT extends DashboardFixture {
   void verdictIsTheNodesUnlessItsRequestFails(String change, String level, String queue) {
     assertThat(evaluate("safety.js", ASSESS.replace("CHANGE", change), ""))
         .isEqualTo(level + "|" + queue);
+  }
+
+  private String runCommand(String arguments) {
+    var environment = Map.of("KINTSUGI_URL", node.httpUrl(), "KINTSUGI_TOKEN", adminToken);
+    var result = CliResult.run(environment, arguments.split(" ", -1));
+    assertThat(result.code()).as("%s: %s", arguments, result).isZero();
+    return result.out().replaceAll(" +", " ");
+  }
+
+  /// Runs last, because it changes the pool.
+  @Test
+  @Order(Integer.MAX_VALUE)
+  void storageClassShowsItsDataAndWhyMovesWait() throws Exception {
+    runCommand("policy heal --set restripe_paused=true");
+    admin(
+        "PUT",
+        "/api/v1/buckets/builds",
+        JsonObject.of("layout", JsonObject.of("k", 1, "m", 1)).encode());
+    admin("PUT", "/api/v1/buckets/builds/content?key=old", "x".repeat(300_000));
+    for (var id : List.of("ssd-1", "ssd-2")) {
+      runCommand(
+          "origins add %s local path=%s".formatted(id, Files.createDirectory(temp.resolve(id))));
+    }
+    runCommand("classes create fast ssd-1 ssd-2 --layout 1+1");
+    runCommand("buckets set builds --storage-class fast");
+    admin("PUT", "/api/v1/buckets/builds/content?key=new", "x".repeat(200_000));
+
+    assertThat(runCommand("status"))
+        .containsSubsequence(
+            "more fits as 1+1@fast",
+            "fast 1+1 200.0 kB",
+            "1 version (300.0 kB): restripes are paused");
+    assertThat(runCommand("durability")).contains("200.0 kB in fast as 1+1", "300.0 kB to move in");
+    assertThat(runCommand("pool plan --remove ssd-1"))
+        .contains("Too few disks or nodes for 1+1@fast", "DOES NOT FIT");
+    open("");
+    browser.awaitText("#class-status", "Restripes are paused");
+    assertThat(textOf("#class-status"))
+        .contains("1+1 on 2 origins", "200 kB", "1 version (300 kB)");
+    browser.assertAccessible();
+    await()
+        .atMost(Duration.ofSeconds(30))
+        .untilAsserted(() ->
+            assertThat(call(adminToken, "GET", "/metrics", null).response().body())
+                .containsPattern("storage_class_waiting_bytes\\{.*\"fast\".*} 300000")
+                .containsPattern("pool_used_ratio\\{.*\"1\\+1@fast\""));
   }
 
   @Test

@@ -624,6 +624,7 @@ public final class RestBusStubs {
                     : List.of(bucket()),
                 Map.of()));
     stub(CatalogContract.GET_BUCKET, _ -> bucket());
+    stub(MetricsContract.GET_POOL_FORECAST, _ -> new MetricsContract.PoolForecast(Map.of()));
     stub(
         CatalogStorageClassContract.LIST_STORAGE_CLASSES,
         _ -> new CatalogStorageClassContract.StorageClassList(List.of()));

@@ -25,6 +25,8 @@ import static io.kintsugi.metadata.catalog.CounterAudit.assertReportsMatchRecoun
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
+import io.kintsugi.contract.catalog.CatalogContract.ClassShare;
 import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
 import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
@@ -76,6 +78,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
@@ -111,6 +114,48 @@ class CatalogCountersIT {
           .isLessThanOrEqualTo(catalog.sql("SELECT count(*) FROM segment"));
       replay(catalog, follower, 0);
       assertReportsMatchRecount(follower);
+    }
+  }
+
+  @Test
+  void reportCountsWhatEachClassHoldsAndAwaits() {
+    try (var catalog = new CatalogFixture()) {
+      catalog.createBucket("photos");
+      catalog.sql("UPDATE bucket SET k = 1, m = 2");
+      catalog.sql(
+          "INSERT INTO origin (origin_id, kind, path, state, incarnation) SELECT 'o' || n, 'local', '/' || n, 'ready', '%s' FROM generate_series(0, 2) n"
+              .formatted(INCARNATION));
+      var session = catalog.openSession();
+      var layout = new ErasureLayout(1, 1);
+      var segment = catalog.segment(session, 0, 0, 100, layout).withStorageClass("fast");
+      catalog.sql(
+          "INSERT INTO storage_class (name, origins, k, m) VALUES ('fast', '{o0,o1}', 1, 1)");
+      catalog.call(
+          COMMIT_OBJECT,
+          CatalogFixture.commitRequest(
+              session, "photos", "a", WritePrecondition.NONE, List.of(segment)));
+      Supplier<BucketDurability> report = () -> catalog.freshDurability().buckets().getFirst();
+      var held = new ClassShare("fast", layout, 1, 100, 0, 0, 1, 0, 0);
+      var awaited = new ClassShare("STANDARD", new ErasureLayout(1, 2), 0, 0, 0, 0, null, 1, 100);
+
+      assertThat(report.get().classes()).containsExactly(awaited, held);
+      assertThat(report.get().countDegraded()).as("it has the parity of its class").isZero();
+
+      catalog.call(UPDATE_BUCKET, UpdateBucket.ofStorageClass("photos", "fast"));
+      assertThat(report.get().classes()).containsExactly(held);
+      assertThat(report.get().layout()).isEqualTo(layout);
+
+      catalog.sql("UPDATE version SET storage_class = 'STANDARD'");
+      assertThat(report.get().classes()).containsExactly(awaited, held);
+      assertThat(catalog.sql("SELECT sum(k) FROM counted_copy")).isEqualTo(2);
+
+      catalog.sql("UPDATE version SET storage_class = 'fast'");
+      catalog.sql("UPDATE storage_class SET origins = '{o0,o2}'");
+      catalog.downOrigins.add("o0");
+      assertThat(report.get().classes())
+          .containsExactly(new ClassShare("fast", layout, 1, 100, 1, 0, 0, 1, 100));
+      assertThat(report.get().countDegraded()).isOne();
+      assertThat(catalog.sql("SELECT count(*) FROM (" + CounterAudit.MISMATCHES + ") m")).isZero();
     }
   }
 

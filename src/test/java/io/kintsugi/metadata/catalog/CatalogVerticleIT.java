@@ -14,6 +14,7 @@ import static io.kintsugi.contract.catalog.CatalogContract.UPDATE_BUCKET;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.common.capacity.ClassCapacities.WriteRoom;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
@@ -150,7 +151,10 @@ class CatalogVerticleIT {
     var pool = TestPools.ofSizes(100, 100, 100);
     assertThat(totals.buckets()).hasSizeLessThan(all.buckets().size());
     assertThat(all.buckets()).hasSize(totals.buckets().stream().mapToInt(totals::count).sum());
-    assertThat(pool.layouts(totals.buckets())).isEqualTo(pool.layouts(all.buckets()));
+    var classes = TestPools.withoutClasses(pool);
+    assertThat(classes.rooms(totals.buckets()))
+        .map(WriteRoom::capacity)
+        .isEqualTo(classes.rooms(all.buckets()).stream().map(WriteRoom::capacity).toList());
   }
 
   @Test

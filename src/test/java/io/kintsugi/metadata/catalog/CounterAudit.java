@@ -28,7 +28,7 @@ public final class CounterAudit {
   public static final String MISMATCHES =
       """
       WITH counted AS (
-        SELECT p.*, split_part(placement, ' ', 1) AS k, shard.n, copy
+        SELECT p.*, split_part(split_part(placement, ' ', 1), ':', 1) AS k, shard.n, copy
           FROM placement_count p
           LEFT JOIN unnest((string_to_array(regexp_replace(placement, ' [^ ]+/deferred', '', 'g'), ' '))[2:]) WITH ORDINALITY shard(copies, n) ON true
           LEFT JOIN unnest(string_to_array(copies, ',')) copy ON true

@@ -2,6 +2,7 @@ package io.kintsugi.node.member;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.BucketList;
@@ -96,7 +97,8 @@ class MachineLossPolicyTest {
             responding,
             origins,
             new BucketList(List.of(bucket), Map.of()),
-            catalogResponds ? new DurabilityReport(List.of(shards), 1, 1, NOW) : null);
+            catalogResponds ? new DurabilityReport(List.of(shards), 1, 1, NOW) : null,
+            StorageClasses.NONE);
     return new MachineLossPolicy(reachable, NOW).judge(seen, monitorFindings, true);
   }
 

@@ -3,6 +3,7 @@ package io.kintsugi.gateway.s3.admin;
 import static io.kintsugi.gateway.s3.admin.MinioAdminRoute.plain;
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.common.capacity.ClassCapacitiesLoader;
 import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
@@ -17,8 +18,6 @@ import io.kintsugi.contract.notification.CatalogNotificationContract;
 import io.kintsugi.contract.notification.CatalogNotificationContract.ListTargets;
 import io.kintsugi.contract.notification.NotificationRule;
 import io.kintsugi.contract.origin.HealthStatus;
-import io.kintsugi.contract.origin.OriginCapacityContract;
-import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
 import io.kintsugi.contract.origin.OriginCapacityContract.OriginSpace;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.BuildVersion;
@@ -88,12 +87,12 @@ final class MinioStoreCalls {
 
   /// Presents the pool as one erasure set, whose drives are the origins.
   private Future<?> describeStore() {
-    var space = env.bus().request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
+    var space = ClassCapacitiesLoader.load(env.bus());
     var listed = env.bus().request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.TOTALS));
     var targets = env.bus().request(CatalogNotificationContract.LIST_TARGETS, new ListTargets());
     return Future.all(space, listed, targets)
         .map(_ -> {
-          var pool = new PoolCapacity(space.result());
+          var pool = new PoolCapacity(space.result().space());
           var origins = pool.members().stream().map(OriginSpace::state).toList();
           var buckets =
               listed.result().buckets().stream()
@@ -126,7 +125,7 @@ final class MinioStoreCalls {
                       .put("backendType", "Erasure")
                       .put("onlineDisks", online)
                       .put("offlineDisks", origins.size() - online)
-                      .put("standardSCParity", pool.defaultLayout().m())
+                      .put("standardSCParity", space.result().defaultLayout().m())
                       .put("totalSets", List.of(1))
                       .put("totalDrivesPerSet", List.of(origins.size())))
               .put(

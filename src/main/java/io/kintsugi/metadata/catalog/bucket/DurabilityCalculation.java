@@ -5,10 +5,13 @@ import static java.util.Objects.requireNonNullElseGet;
 
 import io.kintsugi.common.placement.OriginRank;
 import io.kintsugi.common.placement.PoolTopology;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
+import io.kintsugi.contract.catalog.CatalogContract.ClassShare;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
 import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
@@ -30,6 +33,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.function.Function;
@@ -44,14 +48,15 @@ import org.jspecify.annotations.Nullable;
 final class DurabilityCalculation {
   private static final int PLACEMENTS_PER_PAGE = 5_000;
 
-  /// The last column checks that the group of each bucket's oldest version is not lost.
+  /// The seventh column checks that the group of each bucket's oldest version is not lost.
   private static final String BUCKETS =
       """
       SELECT bucket_id, bucket_label(b), k, m, nullif(o.verified, 'infinity'),
              EXISTS (SELECT FROM (%s) s WHERE live AND created < o.verified),
              CASE WHEN o.group_id IS NOT NULL
                    AND (SELECT versions FROM version_count WHERE group_id = o.group_id) IS NULL
-                  THEN report_lost_row('version_count') END
+                  THEN report_lost_row('version_count') END,
+             settings ->> 'storage_class' AS storage_class
         FROM bucket b LEFT JOIN LATERAL (
           SELECT owner_id, verified, oldest_segment, group_id FROM counted_owner
            WHERE bucket_id = b.bucket_id ORDER BY verified LIMIT 1) o ON true
@@ -82,6 +87,9 @@ final class DurabilityCalculation {
   /// @param spareShards the spare shards, whatever their labels
   /// @param deferred the shards that are yet to be uploaded
   /// @param uploadable those of them whose origin accepts shards
+  /// @param storageClass the class in which it was written
+  /// @param assignedClass null if it follows its bucket
+  /// @param strayed whether a shard is on an origin of another class than `storageClass`
   private record Redundancy(
       int shards,
       int spareShards,
@@ -90,10 +98,14 @@ final class DurabilityCalculation {
       int zones,
       List<String> unreachableOrigins,
       int deferred,
-      int uploadable) {}
+      int uploadable,
+      String storageClass,
+      @Nullable String assignedClass,
+      boolean strayed) {}
 
   /// Stands for the data of a version without segments.
-  private static final Redundancy UNREADABLE = new Redundancy(-1, -1, -1, -1, -1, List.of(), 0, 0);
+  private static final Redundancy UNREADABLE =
+      new Redundancy(-1, -1, -1, -1, -1, List.of(), 0, 0, StorageClass.STANDARD, null, false);
 
   private final RuntimeEnvironment env;
   private final List<OriginState> readable;
@@ -113,11 +125,16 @@ final class DurabilityCalculation {
   private final Promise<DurabilityReport> report = Promise.promise();
   private UUID lastGroupId = new UUID(0, 0);
   private boolean replaced;
+  private final List<OriginState> pool;
+  private StorageClasses classes = StorageClasses.NONE;
+  private final Map<String, String> classByOrigin = new HashMap<>();
+  private final Map<String, PoolTopology> topologyByClass = new HashMap<>();
 
   /// @param pool all origins, including those that are down
   DurabilityCalculation(
       RuntimeEnvironment env, List<OriginState> pool, List<OriginState> readable) {
     this.env = env;
+    this.pool = pool;
     this.readable = readable;
     startedAt = env.clock().instant();
     readableIds = readable.stream().map(OriginState::id).toList();
@@ -179,9 +196,12 @@ final class DurabilityCalculation {
         Database.run(
             tx,
             "SELECT origin_id, incarnation, state = 'ready' FROM origin WHERE state <> 'removed'");
-    return Future.all(buckets, origins)
+    var defined = StorageClassRepository.load(tx);
+    return Future.all(buckets, origins, defined)
         .compose(_ ->
             env.compute(() -> {
+              classes = defined.result();
+              classByOrigin.clear();
               for (var row : buckets.result()) {
                 totalsByBucket.put(row.getInteger(0), new BucketTotals(row));
               }
@@ -270,6 +290,10 @@ final class DurabilityCalculation {
     int shards = countLosses(byLabel, k, copies);
     // Shards that were not flushed keep the data readable, but survive nothing.
     int least = Math.min(0, shards);
+    var holder =
+        classes.find(placement.storageClass()) == null
+            ? StorageClass.STANDARD
+            : placement.storageClass();
     return new Redundancy(
         shards,
         byLabel == null ? shards : LossTolerance.spareShards(k, copies),
@@ -278,7 +302,27 @@ final class DurabilityCalculation {
         Math.max(least, countLosses(byZone, k, flushed)),
         unreachable,
         placement.deferredOriginIds().size(),
-        (int) placement.deferredOriginIds().stream().filter(writableIds::contains).count());
+        (int) placement.deferredOriginIds().stream().filter(writableIds::contains).count(),
+        holder,
+        placement.assignedClass(),
+        !classes.isEmpty() && hasStrayed(placement, holder));
+  }
+
+  /// A shard that has a copy in the class is in place.
+  private boolean hasStrayed(SegmentPlacement placement, String holder) {
+    return placement.shards().stream()
+        .anyMatch(copies ->
+            copies.stream()
+                .noneMatch(copy ->
+                    holder.equals(
+                        classByOrigin.computeIfAbsent(copy.originId(), classes::classOfOrigin))));
+  }
+
+  private PoolTopology topologyOf(String storageClass) {
+    return classes.isEmpty()
+        ? topology
+        : topologyByClass.computeIfAbsent(
+            storageClass, name -> PoolTopology.of(StorageClasses.originsOf(name, pool)));
   }
 
   /// @param groups null if every origin fails alone
@@ -301,8 +345,21 @@ final class DurabilityCalculation {
         startedAt);
   }
 
+  private static final class ShareTotals {
+    long objects;
+    long bytes;
+    long reducedObjects;
+    long objectsWithoutParity;
+    int domainLosses = Integer.MAX_VALUE;
+    long waitingObjects;
+    long waitingBytes;
+  }
+
   private final class BucketTotals {
     final String name;
+    final String storageClass;
+    final ErasureLayout ownLayout;
+    final Map<String, ShareTotals> shares = new TreeMap<>();
     final ErasureLayout layout;
     final @Nullable Instant oldestVerified;
     final boolean oldestIsVerified;
@@ -318,7 +375,11 @@ final class DurabilityCalculation {
 
     BucketTotals(Row bucket) {
       name = requireNonNull(bucket.getString(1));
-      layout = new ErasureLayout(bucket.getInteger(2), bucket.getInteger(3));
+      ownLayout = new ErasureLayout(bucket.getInteger(2), bucket.getInteger(3));
+      var chosen = bucket.getString("storage_class");
+      var defined = chosen == null ? null : classes.find(chosen);
+      storageClass = defined == null ? classes.defaultClass() : defined.name();
+      layout = layoutIn(storageClass);
       var verified = bucket.getOffsetDateTime(4);
       oldestVerified = verified == null ? null : verified.toInstant();
       oldestIsVerified = bucket.getBoolean(5);
@@ -342,17 +403,80 @@ final class DurabilityCalculation {
       domainLosses = Math.min(domainLosses, domains);
       boolean hasSpare = segments.stream().allMatch(segment -> segment.spareShards() > 0);
       concentratedObjects += hasSeveralDomains && hasSpare && domains == 0 ? versions : 0;
+      if (!classes.isEmpty()) {
+        addToShares(versions, group.getLong("size_bytes"), segments, spareShards);
+      }
       if (segments.stream().anyMatch(segment -> segment.deferred() > 0)) {
         boolean onlyDeferred =
             spareShards >= 0
-                && spareShards < layout.m()
-                && segments.stream().allMatch(s -> s.shards() + s.uploadable() >= layout.m());
+                && isReduced(segments)
+                && segments.stream().allMatch(s -> s.shards() + s.uploadable() >= parityOf(s));
         awaitingUpload =
             new AwaitingUpload(
                 awaitingUpload.objects() + versions,
                 awaitingUpload.bytes() + group.getLong("size_bytes"),
                 awaitingUpload.otherwiseIntact() + (onlyDeferred ? versions : 0));
       }
+    }
+
+    /// Data that has not moved yet is judged by the layout of the class that holds it.
+    private boolean isReduced(List<Redundancy> segments) {
+      return segments.stream().anyMatch(segment -> segment.shards() < parityOf(segment));
+    }
+
+    private int parityOf(Redundancy segment) {
+      return layoutIn(segment.storageClass()).m();
+    }
+
+    private ErasureLayout layoutIn(String className) {
+      var defined = classes.isEmpty() ? null : classes.find(className);
+      return defined == null ? ownLayout : defined.layout();
+    }
+
+    /// Follows [StorageClasses#target].
+    private String targetOf(@Nullable String assigned) {
+      var resolved = assigned == null ? null : classes.resolve(assigned);
+      return resolved == null ? storageClass : resolved;
+    }
+
+    private void addToShares(
+        long versions, long sizeBytes, List<Redundancy> segments, int spareShards) {
+      var target = targetOf(segments.getFirst().assignedClass());
+      var holder = target;
+      boolean waits = false;
+      for (var segment : segments) {
+        var share = shareOf(segment.storageClass());
+        share.domainLosses = Math.min(share.domainLosses, segment.domains());
+        holder = segment.storageClass().equals(target) ? holder : segment.storageClass();
+        waits |= segment.strayed() || !holder.equals(target);
+      }
+      var held = shareOf(holder);
+      held.objects += versions;
+      held.bytes += sizeBytes;
+      boolean reduced = isReduced(segments);
+      held.reducedObjects += reduced ? versions : 0;
+      held.objectsWithoutParity += spareShards == 0 && !reduced ? versions : 0;
+      if (waits) {
+        shareOf(target).waitingObjects += versions;
+        shareOf(target).waitingBytes += sizeBytes;
+      }
+    }
+
+    private ShareTotals shareOf(String className) {
+      return shares.computeIfAbsent(className, _ -> new ShareTotals());
+    }
+
+    private ClassShare toShare(String className, ShareTotals share) {
+      return new ClassShare(
+          className,
+          layoutIn(className),
+          share.objects,
+          share.bytes,
+          share.reducedObjects,
+          share.objectsWithoutParity,
+          reported(share.domainLosses),
+          share.waitingObjects,
+          share.waitingBytes);
     }
 
     BucketDurability toDurability() {
@@ -363,7 +487,8 @@ final class DurabilityCalculation {
           layout,
           objects,
           bytes,
-          requireNonNullElseGet(reported(domainLosses), () -> topology.countSurvivedLosses(layout)),
+          requireNonNullElseGet(
+              reported(domainLosses), () -> topologyOf(storageClass).countSurvivedLosses(layout)),
           histogram,
           oldestVerified,
           oldestIsVerified,
@@ -371,7 +496,8 @@ final class DurabilityCalculation {
           byNode == null ? null : reported(nodeLosses),
           byZone == null ? null : reported(zoneLosses),
           awaitingUpload,
-          concentratedObjects);
+          concentratedObjects,
+          shares.entrySet().stream().map(each -> toShare(each.getKey(), each.getValue())).toList());
     }
 
     private static @Nullable Integer reported(int losses) {

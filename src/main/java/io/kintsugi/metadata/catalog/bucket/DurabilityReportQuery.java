@@ -169,6 +169,7 @@ public final class DurabilityReportQuery {
                 origin.incarnation(),
                 origin.domain(),
                 origin.hardware(),
+                origin.storageClass(),
                 String.valueOf(origin.canFlush()),
                 origin.node(),
                 origin.zone()))

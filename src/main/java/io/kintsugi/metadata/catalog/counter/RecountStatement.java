@@ -50,14 +50,17 @@ final class RecountStatement {
       ), ranked AS MATERIALIZED (
         SELECT *, sum(weight) OVER (ORDER BY weight, owner_id) - weight < 10000 AS due FROM weighed
       ), owner AS MATERIALIZED (
-        SELECT * FROM ranked WHERE due
+        SELECT *, (SELECT storage_class FROM version WHERE version_id = owner_id) AS assigned
+          FROM ranked WHERE due
       ), previous AS MATERIALIZED (
         SELECT c.*, only_ids FROM owner o,
           LATERAL (SELECT * FROM counted_owner WHERE owner_id = o.owner_id OFFSET 0) c
       ), placed AS MATERIALIZED (
         SELECT o.owner_id, s.created, coalesce(l.length, 0) AS shard_bytes,
                CASE WHEN weight >= 16 OR only_ids IS NOT NULL THEN s.write_id END AS write_id,
-               concat_ws(' ', CASE WHEN s.live THEN s.k::text ELSE 'dead' END, l.shards,
+               concat_ws(' ', CASE WHEN NOT s.live THEN 'dead'
+                                   WHEN s.storage_class = 'STANDARD' AND o.assigned IS NULL THEN s.k::text
+                                   ELSE concat_ws(':', s.k, s.storage_class, o.assigned) END, l.shards,
                  (SELECT string_agg(origin_id || '/' || origin_incarnation, ' '
                                     ORDER BY origin_id COLLATE "C")
                     FROM location l WHERE s.live AND l.write_id = s.write_id AND %s)) AS placement

@@ -10,6 +10,7 @@ import { LEVEL_TONES, componentName, countObjects, current, currentVerdict, fill
 import * as format from '../format.js';
 import { AlertList, OPEN_ALERTS } from './alerts.js';
 import { Tolerance, layoutName } from './bucket-layout.js';
+import { ClassStatus } from './class-status.js';
 import { Estimate, HealQueue, useHealing } from './healing.js';
 import { ScanButton } from './scans.js';
 
@@ -57,7 +58,7 @@ function Capacity({ capacity }) {
   return html`
     <${Stat} label="Usable space" value=${room(main)}>
       ${limited && html`<${Progress} fraction=${used} label="Used space" tone=${fillTone(used)} />`}
-      <${Detail}>${limited && `${Math.min(Math.round(100 * used), used < 1 ? 99 : 100)}% full `}as ${main.layout}${wasteful && `, limited by ${main.limited_by.join(', ')}`}<//>
+      <${Detail}>${limited && `${Math.min(Math.round(100 * used), used < 1 ? 99 : 100)}% full `}as ${main.layout}${main.overflow && ' with its overflow'}${wasteful && `, limited by ${main.limited_by.join(', ')}`}<//>
       <${Detail}>${retained > 0 && `${format.bytes(retained)} retained by soft delete`}<//>
       <${Detail}>${others.map((layout) => `${room(layout)} as ${layout.layout}`).join(', ')}<//>
     <//>`;
@@ -198,6 +199,7 @@ function Overview() {
     </div>
     <div class="columns">
       <div>
+        <${ClassStatus} classes=${inputs.capacity.data?.storage_classes} />
         <${Card} title="Redundancy by bucket">
           <${Loaded} resource=${durability}>
             ${({ buckets, bucket_count: total }) => html`

@@ -86,10 +86,10 @@ export function Pool() {
 
 const CHANGES = [['add', 'Add disks'], ['replace', 'Replace a disk with another size'], ['remove', 'Remove a disk']];
 
-function planRequest({ change, size, number, node, id }) {
+function planRequest({ change, size, number, node, id, storage_class }) {
   if (change === 'remove') return { remove: [id] };
   if (change === 'replace') return { replace: [{ id, size }] };
-  return { add: Array.from({ length: number }, () => ({ size, node })) };
+  return { add: Array.from({ length: number }, () => ({ size, node, storage_class })) };
 }
 
 const room = (bytes) => (bytes == null ? 'No known limit' : format.bytes(bytes));
@@ -124,6 +124,7 @@ function PlanResult({ plan: { present, planned } }) {
 export function CapacityPlan({ origins, nodes }) {
   const [change, setChange] = useState('add');
   const [plan, setPlan] = useState();
+  const classes = useResource('/api/v1/pool/capacity', [], 0).data?.storage_classes;
   const disks = origins.filter(({ role }) => role !== 'files').map(({ id, node }) => [id, nodes.length ? `${id} on ${node}` : id]);
   async function calculate(values) {
     setPlan();
@@ -137,6 +138,7 @@ export function CapacityPlan({ origins, nodes }) {
           ${change !== 'add' && html`<${Field} half name="id" label="Disk" required options=${disks} />`}
           ${change === 'add' && html`<${Field} half name="number" label="Number of disks" type="number" min="1" max="256" required value="1" />`}
           ${change !== 'remove' && html`<${Field} half name="size" label="Size" required value="4 TB" />`}
+          ${change === 'add' && classes && html`<${Field} name="storage_class" label="In storage class" options=${classes.map(({ name }) => [name, name])} />`}
           ${change === 'add' && nodes.length > 0 && html`
             <${Field} name="node" label="On node" required list="plan-nodes" value=${nodes[0]} help="An existing node, or the name of a new one." />
             <datalist id="plan-nodes">${nodes.map((name) => html`<option value=${name} />`)}</datalist>`}

@@ -4,9 +4,8 @@ import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.authorization.AccessPolicy;
-import io.kintsugi.common.capacity.BucketLayout;
-import io.kintsugi.common.capacity.LayoutAdvisor;
-import io.kintsugi.common.capacity.PoolCapacity;
+import io.kintsugi.common.capacity.ClassCapacities;
+import io.kintsugi.common.capacity.ClassCapacitiesLoader;
 import io.kintsugi.common.health.SharedDevice;
 import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.common.units.DurationFormat;
@@ -17,6 +16,7 @@ import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDeletion;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.BucketList;
+import io.kintsugi.contract.catalog.CatalogContract.ClassShare;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
@@ -32,8 +32,6 @@ import io.kintsugi.contract.catalog.CatalogContract.VerificationSample;
 import io.kintsugi.contract.catalog.CatalogContract.VerificationSamples;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.GetUploadBacklog;
-import io.kintsugi.contract.catalog.CatalogStorageClassContract;
-import io.kintsugi.contract.catalog.CatalogStorageClassContract.ListStorageClasses;
 import io.kintsugi.contract.catalog.LayoutContract;
 import io.kintsugi.contract.catalog.LayoutContract.ChangeLayout;
 import io.kintsugi.contract.model.bucket.BucketQuota;
@@ -44,8 +42,6 @@ import io.kintsugi.contract.model.bucket.RemoteWritePolicy;
 import io.kintsugi.contract.model.bucket.SoftDelete;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.StorageClass;
-import io.kintsugi.contract.origin.OriginCapacityContract;
-import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -124,9 +120,7 @@ public record BucketResource(RuntimeEnvironment env) {
   }
 
   Future<StorageClasses> loadClasses() {
-    return env.bus()
-        .request(CatalogStorageClassContract.LIST_STORAGE_CLASSES, new ListStorageClasses())
-        .map(list -> new StorageClasses(list.classes()));
+    return ClassCapacitiesLoader.loadClasses(env.bus());
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {
@@ -234,13 +228,13 @@ public record BucketResource(RuntimeEnvironment env) {
     if (change.layoutMode() != LayoutMode.AUTO) {
       return Future.succeededFuture(change);
     }
-    var space = env.bus().request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
+    var space = ClassCapacitiesLoader.load(env.bus());
     var totals = env.bus().request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.TOTALS));
     var bucket = env.bus().request(CatalogContract.GET_BUCKET, new GetBucket(change.name()));
     return Future.all(space, totals, bucket)
         .map(_ -> {
-          var pool = new PoolCapacity(space.result());
-          var advisor = new LayoutAdvisor(pool, totals.result().buckets(), false);
+          var pool = space.result().of(StorageClass.STANDARD);
+          var advisor = space.result().advisor(totals.result().buckets());
           var layout =
               Boolean.TRUE.equals(change.confirmLowerProtection())
                   ? pool.defaultLayout()
@@ -391,7 +385,7 @@ public record BucketResource(RuntimeEnvironment env) {
   private Future<List<JsonObject>> describeDurability(List<BucketDurability> reports, boolean all) {
     var bus = env.bus();
     var names = all ? List.of("*") : reports.stream().map(BucketDurability::bucket).toList();
-    var space = bus.request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
+    var space = ClassCapacitiesLoader.load(bus);
     var own =
         bus.request(CatalogContract.LIST_BUCKETS, new ListBuckets(Selection.ALL, names, null));
     var totals = bus.request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.TOTALS));
@@ -410,7 +404,7 @@ public record BucketResource(RuntimeEnvironment env) {
             env.compute(() -> {
               var json = reports.stream().map(one -> toJson(one, samples.result())).toList();
               if (outlook.succeeded()) {
-                addOutlook(json, new PoolCapacity(space.result()), own.result(), totals.result());
+                addOutlook(json, space.result(), own.result(), totals.result());
               }
               return json;
             }));
@@ -418,15 +412,15 @@ public record BucketResource(RuntimeEnvironment env) {
 
   /// Adds the room that each bucket has, and a warning if the pool could protect it better.
   private static void addOutlook(
-      List<JsonObject> reports, PoolCapacity pool, BucketList own, BucketList totals) {
-    var advisor = new LayoutAdvisor(pool, totals.buckets(), false);
+      List<JsonObject> reports, ClassCapacities pool, BucketList own, BucketList totals) {
+    var advisor = pool.advisor(totals.buckets());
     var byName = own.buckets().stream().collect(Collectors.toMap(Bucket::name, bucket -> bucket));
     for (var report : reports) {
       var bucket = byName.get(report.getString("bucket"));
       if (bucket != null) {
-        double usableBytes = pool.free(BucketLayout.of(bucket)).usableBytes();
+        double usableBytes = pool.usableBytes(bucket);
         report.put("usable_bytes", CapacityResource.toBytes(usableBytes));
-        if (report.getString("warning") == null) {
+        if (report.getString("warning") == null && pool.usesOwnLayout(bucket)) {
           report.put("warning", advisor.warn(bucket));
         }
       }
@@ -454,12 +448,28 @@ public record BucketResource(RuntimeEnvironment env) {
       body.put("verified_share", (double) sample.verified() / sample.examined())
           .put("verified_share_estimated", sample.examined() < durability.objects());
     }
+    if (!durability.classes().isEmpty()) {
+      body.put(
+          "storage_classes", durability.classes().stream().map(BucketResource::toJson).toList());
+    }
     List<String> unreachable = durability.unreachableOrigins();
     var warning =
         "Cannot reach %s; the integrity of the shards there is unknown"
             .formatted(String.join(", ", unreachable));
     return body.put("unreachable_origins", unreachable)
         .put("warning", unreachable.isEmpty() ? null : warning);
+  }
+
+  private static JsonObject toJson(ClassShare share) {
+    return new JsonObject()
+        .put("name", share.storageClass())
+        .put("layout", share.layout().toString())
+        .put("objects", share.objects())
+        .put("bytes", share.bytes())
+        .put("reduced_objects", share.reducedObjects())
+        .put("survives_losses", share.survivesLosses())
+        .put("waiting_objects", share.waitingObjects())
+        .put("waiting_bytes", share.waitingBytes());
   }
 
   private static JsonObject toJson(AwaitingUpload uploads) {

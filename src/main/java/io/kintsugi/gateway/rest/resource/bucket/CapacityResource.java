@@ -1,17 +1,21 @@
 package io.kintsugi.gateway.rest.resource.bucket;
 
 import io.kintsugi.common.capacity.BucketLayout;
+import io.kintsugi.common.capacity.ClassCapacities;
+import io.kintsugi.common.capacity.ClassCapacities.WriteRoom;
+import io.kintsugi.common.capacity.ClassCapacitiesLoader;
 import io.kintsugi.common.capacity.DurationEstimatorLoader;
-import io.kintsugi.common.capacity.LayoutAdvisor;
 import io.kintsugi.common.capacity.PoolCapacity;
-import io.kintsugi.common.capacity.PoolCapacity.LayoutCapacity;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.BucketList;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
+import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets.Selection;
 import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.origin.OriginCapacityContract;
 import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
 import io.kintsugi.core.bus.MessageBus;
@@ -47,34 +51,44 @@ public record CapacityResource(MessageBus bus) {
   /// Reports the raw space even while the catalog is fenced or down.
   private Future<RestResponse> capacity() {
     var space = bus.request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
-    var buckets = bus.request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.TOTALS));
+    var classes = ClassCapacitiesLoader.loadClasses(bus);
+    var buckets =
+        classes.compose(
+            _ -> bus.request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.TOTALS)));
     var estimator = DurationEstimatorLoader.load(bus);
     return Future.all(space, buckets.otherwiseEmpty(), estimator)
-        .map(_ ->
-            RestResponse.data(
-                toJson(new PoolCapacity(space.result()), buckets.result())
-                    .put(
-                        "estimates",
-                        estimator.result().map(EstimateJsonMapper::forPool).orElse(null))));
+        .compose(_ -> {
+          var pool =
+              new ClassCapacities(
+                  space.result(), classes.succeeded() ? classes.result() : StorageClasses.NONE);
+          var json =
+              toJson(pool, buckets.result())
+                  .put(
+                      "estimates",
+                      estimator.result().map(EstimateJsonMapper::forPool).orElse(null));
+          return pool.classes().isEmpty() || buckets.failed()
+              ? Future.succeededFuture(json)
+              : new StorageClassReport(bus)
+                  .describe(pool, buckets.result().buckets())
+                  .map(each -> json.put("storage_classes", each));
+        })
+        .map(RestResponse::data);
   }
 
+  /// A bucket's own layout applies in the built-in class, so that is where layouts are compared.
   private Future<RestResponse> compareLayouts(RestRequest request) {
     var query = request.query(CapacityResource::readLayoutQuery);
     var name = query.bucket();
-    var space = bus.request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
+    var pool = ClassCapacitiesLoader.load(bus);
     var all = bus.request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.TOTALS));
     var named =
         name == null
             ? Future.<Bucket>succeededFuture()
             : bus.request(CatalogContract.GET_BUCKET, new GetBucket(name));
-    return Future.all(space, all, named)
+    return Future.all(pool, all, named)
         .map(_ ->
             RestResponse.data(
-                compare(
-                    new PoolCapacity(space.result()),
-                    all.result().buckets(),
-                    named.result(),
-                    query.layout())));
+                compare(pool.result(), all.result().buckets(), named.result(), query.layout())));
   }
 
   private static LayoutQuery readLayoutQuery(JsonFieldReader query) {
@@ -85,9 +99,13 @@ public record CapacityResource(MessageBus bus) {
   }
 
   private static JsonObject compare(
-      PoolCapacity pool, List<Bucket> all, @Nullable Bucket bucket, @Nullable ErasureLayout other) {
+      ClassCapacities classes,
+      List<Bucket> all,
+      @Nullable Bucket bucket,
+      @Nullable ErasureLayout other) {
+    var pool = classes.of(StorageClass.STANDARD);
     var present = bucket == null ? pool.defaultLayout() : bucket.layout();
-    var next = bucket == null ? null : new LayoutAdvisor(pool, all, false).findNext(bucket);
+    var next = bucket == null ? null : classes.advisor(all).findNext(bucket);
     var automatic = next == null ? present : next;
     var required =
         List.of(pool.defaultLayout(), present, automatic, other == null ? present : other);
@@ -122,23 +140,33 @@ public record CapacityResource(MessageBus bus) {
 
   private Future<RestResponse> plan(RestRequest request) {
     var change = request.body(CapacityResource::readChange);
-    var space = bus.request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
+    var pool = ClassCapacitiesLoader.load(bus);
     var buckets = bus.request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.STORED));
-    return Future.all(space, buckets)
-        .map(_ ->
+    return Future.all(pool, buckets)
+        .compose(_ -> plan(pool.result(), buckets.result().buckets(), change))
+        .map(plan ->
             RestResponse.data(
                 JsonObject.of(
-                    "present",
-                    toJson(new PoolCapacity(space.result()), buckets.result()),
-                    "planned",
-                    toJson(PoolPlan.of(space.result(), buckets.result().buckets(), change)))));
+                    "present", toJson(pool.result(), buckets.result()), "planned", toJson(plan))));
+  }
+
+  private Future<PoolPlan> plan(
+      ClassCapacities pool, List<Bucket> buckets, PoolPlan.Change change) {
+    return pool.classes().isEmpty()
+        ? Future.succeededFuture(PoolPlan.of(pool, buckets, null, change))
+        : bus.request(CatalogContract.GET_DURABILITY, new GetDurability())
+            .map(report -> PoolPlan.of(pool, buckets, report, change));
   }
 
   private static PoolPlan.Change readChange(JsonFieldReader body) {
     var added =
         body.objects("add").stream()
             .map(disk ->
-                new PoolPlan.NewDisk(readSize(disk), disk.text("node"), disk.text("domain")))
+                new PoolPlan.NewDisk(
+                    readSize(disk),
+                    disk.text("node"),
+                    disk.text("domain"),
+                    disk.text("storage_class")))
             .toList();
     var replaced = new LinkedHashMap<String, Long>();
     body.objects("replace").forEach(disk -> replaced.put(disk.requiredText("id"), readSize(disk)));
@@ -153,8 +181,7 @@ public record CapacityResource(MessageBus bus) {
     return sizeBytes;
   }
 
-  private static JsonObject describePool(PoolCapacity pool) {
-    var raw = pool.rawSpace();
+  private static JsonObject describePool(ClassCapacities pool, PoolCapacity.RawSpace raw) {
     return new JsonObject()
         .put("origins", pool.space().origins().size())
         .put("total_bytes", raw.totalBytes())
@@ -162,34 +189,35 @@ public record CapacityResource(MessageBus bus) {
         .put("default_layout", pool.defaultLayout().toString());
   }
 
-  private static JsonObject toJson(PoolCapacity pool, @Nullable BucketList buckets) {
+  private static JsonObject toJson(ClassCapacities pool, @Nullable BucketList buckets) {
     var layouts =
         buckets == null
             ? List.of()
-            : pool.layouts(buckets.buckets()).stream().map(one -> toJson(one, buckets)).toList();
-    return describePool(pool)
-        .put("free_bytes", pool.rawSpace().freeBytes())
-        .put("layouts", layouts);
+            : pool.rooms(buckets.buckets()).stream().map(one -> toJson(one, buckets)).toList();
+    var raw = new PoolCapacity(pool.space()).rawSpace();
+    return describePool(pool, raw).put("free_bytes", raw.freeBytes()).put("layouts", layouts);
   }
 
-  private static JsonObject toJson(LayoutCapacity capacity, BucketList all) {
-    var own =
-        all.buckets().stream().filter(b -> BucketLayout.of(b).equals(capacity.layout())).toList();
+  private static JsonObject toJson(WriteRoom room, BucketList all) {
+    var own = room.buckets();
+    var capacity = room.capacity();
     var free = capacity.free();
-    return new JsonObject()
-        .put("layout", capacity.layout().label())
-        .put("buckets", own.stream().mapToInt(all::count).sum())
-        .put("stored_bytes", capacity.storedBytes())
-        .put("retained_bytes", own.stream().mapToLong(b -> b.usage().retainedBytes()).sum())
-        .put("capacity_bytes", toBytes(capacity.capacityBytes()))
-        .put("usable_bytes", toBytes(free.usableBytes()))
-        .put("full_width_bytes", toBytes(free.fullWidthBytes()))
-        .put("unusable_bytes", toBytes(free.unusableBytes()))
-        .put("limited_by", free.limitingOrigins());
+    var json =
+        new JsonObject()
+            .put("layout", room.label())
+            .put("buckets", own.stream().mapToInt(all::count).sum())
+            .put("stored_bytes", capacity.storedBytes())
+            .put("retained_bytes", own.stream().mapToLong(b -> b.usage().retainedBytes()).sum())
+            .put("capacity_bytes", toBytes(capacity.capacityBytes()))
+            .put("usable_bytes", toBytes(free.usableBytes()))
+            .put("full_width_bytes", toBytes(free.fullWidthBytes()))
+            .put("unusable_bytes", toBytes(free.unusableBytes()))
+            .put("limited_by", free.limitingOrigins());
+    return room.overflow().isEmpty() ? json : json.put("overflow", room.overflow());
   }
 
   private static JsonObject toJson(PoolPlan plan) {
-    return describePool(plan.pool())
+    return describePool(plan.pool(), new PoolCapacity(plan.pool().space()).rawSpace())
         .put("data_fits", plan.dataFits())
         .put("used_ratio", Double.isFinite(plan.load()) ? Double.valueOf(plan.load()) : null)
         .put("layouts", plan.layouts().stream().map(CapacityResource::toJson).toList());
@@ -197,8 +225,8 @@ public record CapacityResource(MessageBus bus) {
 
   private static JsonObject toJson(LayoutPlan plan) {
     return new JsonObject()
-        .put("present_layout", plan.before().label())
-        .put("layout", plan.after().label())
+        .put("present_layout", ClassCapacities.label(plan.storageClass(), plan.before()))
+        .put("layout", ClassCapacities.label(plan.storageClass(), plan.after()))
         .put("buckets", plan.buckets().stream().map(Bucket::name).toList())
         .put("fits", plan.fits())
         .put("survives_losses", plan.survivesLosses())

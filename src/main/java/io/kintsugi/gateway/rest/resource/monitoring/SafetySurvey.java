@@ -1,6 +1,6 @@
 package io.kintsugi.gateway.rest.resource.monitoring;
 
-import io.kintsugi.common.capacity.PoolCapacity;
+import io.kintsugi.common.capacity.ClassCapacitiesLoader;
 import io.kintsugi.common.health.HealthSurvey.HealthSnapshot;
 import io.kintsugi.common.health.SafetyAssessment;
 import io.kintsugi.common.health.SafetyAssessment.SafetyVerdict;
@@ -28,8 +28,6 @@ import io.kintsugi.contract.importer.KeptVersionContract.KeptVersion;
 import io.kintsugi.contract.importer.KeptVersionContract.ListKept;
 import io.kintsugi.contract.importer.ReplicationContract;
 import io.kintsugi.contract.importer.ReplicationContract.GetSite;
-import io.kintsugi.contract.origin.OriginCapacityContract;
-import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
 import io.kintsugi.contract.origin.OutageContract;
 import io.kintsugi.contract.origin.OutageContract.GetOutages;
 import io.kintsugi.contract.origin.OutageContract.OutageReport;
@@ -71,11 +69,11 @@ final class SafetySurvey {
     var outages = request(OutageContract.GET_OUTAGES, new GetOutages());
     var down = outages.map(OutageReport::origins);
     var blocked = report.compose(found -> isRebuildBlocked(found, outages)).otherwise(false);
-    var space = request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
+    var space = limit(ClassCapacitiesLoader.load(env.bus()));
     var layouts = request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.ONE_PER_LAYOUT));
     var pool =
         Future.all(space, layouts)
-            .map(_ -> new PoolRoom(new PoolCapacity(space.result()), layouts.result().buckets()));
+            .map(_ -> new PoolRoom(space.result(), layouts.result().buckets()));
     var alerts = request(AlertContract.LIST_ALERTS, FIRING).map(page -> page.alerts());
     var channels =
         request(AlertContract.LIST_CHANNELS, new ListChannels()).map(list -> list.channels());

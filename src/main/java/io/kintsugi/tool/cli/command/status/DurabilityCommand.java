@@ -9,6 +9,7 @@ import java.io.PrintStream;
 import java.util.List;
 import java.util.StringJoiner;
 import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 
 /// `kintsugi durability`: shows how many more disks or servers each bucket can lose.
@@ -69,6 +70,19 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
         + TasksCommand.formatAge(bucket.path("oldest_verified"));
   }
 
+  private static String describeShare(JsonNode share) {
+    long waitingBytes = share.path("waiting_bytes").asLong();
+    return "%s in %s as %s%s%s"
+        .formatted(
+            UnitFormat.bytes(share.path("bytes").asLong()),
+            share.path("name").asText(),
+            share.path("layout").asText(),
+            share.hasNonNull("survives_losses")
+                ? ", survives " + StatusCommand.describeLosses(share)
+                : "",
+            waitingBytes == 0 ? "" : ", " + UnitFormat.bytes(waitingBytes) + " to move in");
+  }
+
   public static void print(PrintStream out, JsonNode durability, String indent) {
     var table =
         new TextTable("BUCKET", "LAYOUT", "VERSIONS", "SIZE", "ROOM", "SURVIVES", "VERIFIED");
@@ -89,6 +103,17 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
     }
     table.print(out, indent, "No buckets.");
     for (var bucket : durability.path("buckets")) {
+      if (bucket.path("storage_classes").size() > 1) {
+        out.printf(
+            "%sCLASSES of %s: %s%n",
+            indent,
+            bucket.path("bucket").asText(),
+            bucket
+                .path("storage_classes")
+                .valueStream()
+                .map(DurabilityCommand::describeShare)
+                .collect(Collectors.joining("; ")));
+      }
       long uploading = bucket.at("/awaiting_upload/objects").asLong();
       long waiting = uploading - bucket.at("/awaiting_upload/otherwise_intact").asLong();
       if (uploading > 0) {

@@ -13,6 +13,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -26,6 +27,12 @@ public final class PlanCommand extends Subcommand implements Callable<Integer> {
       paramLabel = "SIZE[@NODE]",
       description = "A new disk, such as 4TB, or 4TB@n2 in a cluster. Repeatable.")
   private List<String> added = new ArrayList<>();
+
+  @Option(
+      names = "--storage-class",
+      paramLabel = "CLASS",
+      description = "The class of the new disks.")
+  private @Nullable String storageClass;
 
   @Option(names = "--remove", paramLabel = "ID", description = "An origin to remove. Repeatable.")
   private List<String> removed = new ArrayList<>();
@@ -44,7 +51,11 @@ public final class PlanCommand extends Subcommand implements Callable<Integer> {
       if (parts.length > 2) {
         throw new CliException("USAGE", "invalid disk '" + disk + "'; expected SIZE or SIZE@NODE");
       }
-      var entry = body.withArrayProperty("add").addObject().put("size", parts[0]);
+      var entry =
+          body.withArrayProperty("add")
+              .addObject()
+              .put("size", parts[0])
+              .put("storage_class", storageClass);
       if (parts.length == 2) {
         entry.put("node", parts[1]);
       }
@@ -81,9 +92,13 @@ public final class PlanCommand extends Subcommand implements Callable<Integer> {
         out()
             .printf(
                 "Too few disks or nodes for %s. Change the layout of: %s%n",
-                layout.path("layout").asText(), ValueFormat.join(layout.path("buckets")));
+                layout.path("layout").asText(),
+                isOfClass(layout)
+                    ? "that storage class"
+                    : ValueFormat.join(layout.path("buckets")));
       }
     }
+    boolean hasClasses = planned.path("layouts").valueStream().anyMatch(PlanCommand::isOfClass);
     var ratio = planned.path("used_ratio");
     out()
         .printf(
@@ -92,11 +107,15 @@ public final class PlanCommand extends Subcommand implements Callable<Integer> {
             ratio.isNumber()
                 ? ": it takes "
                     + DecimalText.percentage(100 * ratio.asDouble(), 0)
-                    + "% of the pool"
+                    + (hasClasses ? "% of the fullest storage class" : "% of the pool")
                 : "");
     if (added.isEmpty() && removed.isEmpty() && replaced.isEmpty()) {
       println("Try a change with --add SIZE, --remove ID or --replace ID=SIZE.");
     }
+  }
+
+  private static boolean isOfClass(JsonNode layout) {
+    return layout.path("layout").asText().contains("@");
   }
 
   private static String describePool(JsonNode pool) {
@@ -110,13 +129,10 @@ public final class PlanCommand extends Subcommand implements Callable<Integer> {
   }
 
   private static String describeTolerance(JsonNode layout) {
-    int losses = layout.path("survives_losses").asInt();
-    if (losses < 0) {
-      return "UNREADABLE";
-    }
     var groups = layout.path("survives_group_losses");
-    return losses
-        + (losses == 1 ? " loss" : " losses")
-        + (groups.isNumber() ? " (nodes or zones: " + groups.asInt() + ")" : "");
+    return StatusCommand.describeLosses(layout)
+        + (groups.isNumber() && layout.path("survives_losses").asInt() >= 0
+            ? " (nodes or zones: " + groups.asInt() + ")"
+            : "");
   }
 }

@@ -23,7 +23,11 @@ public final class SafetyExitCode {
           SafetyCode.TREE_DISK_MISSING,
           SafetyCode.TREE_UNREACHABLE);
   private static final Set<SafetyCode> FAILED =
-      Set.of(SafetyCode.COMPONENT_FAILED, SafetyCode.POOL_FULL, SafetyCode.POOL_UNWRITABLE);
+      Set.of(
+          SafetyCode.COMPONENT_FAILED,
+          SafetyCode.POOL_FULL,
+          SafetyCode.CLASS_FULL,
+          SafetyCode.POOL_UNWRITABLE);
 
   private SafetyExitCode() {}
 

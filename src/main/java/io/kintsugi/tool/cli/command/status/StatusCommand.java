@@ -88,6 +88,10 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
       printLine("Reminder", ClusterKeyCommand.reminder(status.path("cluster_key")));
     }
     out().println();
+    if (status.at("/capacity/storage_classes").isArray()) {
+      StorageClassTable.of(status.at("/capacity/storage_classes")).print(out(), "  ");
+      out().println();
+    }
     var table = new TextTable("SUBSYSTEM", "STATUS", "LAST CHECK", "ERROR");
     for (var subsystem : status.path("subsystems").properties()) {
       var state = subsystem.getValue();
@@ -159,7 +163,11 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
   /// Describes the room of one layout. Names the limiting origins if they waste a tenth of it.
   static String describeUsable(JsonNode layout) {
     var usable = layout.path("usable_bytes");
-    var name = layout.path("layout").asText();
+    var name =
+        layout.path("layout").asText()
+            + (layout.has("overflow")
+                ? " with its overflow into " + ValueFormat.join(layout.path("overflow"))
+                : "");
     if (!usable.isNumber()) {
       return "no known limit for " + name;
     }
@@ -169,19 +177,25 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
     }
     var text =
         "%s more fits as %s (%d%% full)"
-            .formatted(
-                formatRoom(usable),
-                name,
-                Math.clamp(
-                    Math.round(100 - 100 * usable.asDouble() / capacityBytes),
-                    0,
-                    usable.asLong() > 0 ? 99 : 100));
+            .formatted(formatRoom(usable), name, percentFull(usable, capacityBytes));
     long unusableBytes = layout.path("unusable_bytes").asLong();
     return unusableBytes > usable.asLong() / 10 && !layout.path("limited_by").isEmpty()
         ? "%s; limited by %s, which leaves %s of the others unused"
             .formatted(
                 text, ValueFormat.join(layout.path("limited_by")), UnitFormat.bytes(unusableBytes))
         : text;
+  }
+
+  static int percentFull(JsonNode usable, long capacityBytes) {
+    return Math.clamp(
+        Math.round(100 - 100 * usable.asDouble() / capacityBytes),
+        0,
+        usable.asLong() > 0 ? 99 : 100);
+  }
+
+  static String describeLosses(JsonNode report) {
+    int losses = report.path("survives_losses").asInt();
+    return losses < 0 ? "UNREADABLE" : losses + (losses == 1 ? " loss" : " losses");
   }
 
   static String formatRoom(JsonNode bytes) {

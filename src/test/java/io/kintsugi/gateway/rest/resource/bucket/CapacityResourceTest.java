@@ -7,8 +7,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.withinPercentage;
 
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
+import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.BucketList;
+import io.kintsugi.contract.catalog.CatalogContract.ClassShare;
+import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract.StorageClassList;
 import io.kintsugi.contract.catalog.LayoutContract;
+import io.kintsugi.contract.metrics.MetricsContract;
+import io.kintsugi.contract.metrics.MetricsContract.PoolForecast;
 import io.kintsugi.contract.model.bucket.LayoutMode;
 import io.kintsugi.contract.origin.OriginCapacityContract;
 import io.kintsugi.core.FailureCode;
@@ -16,9 +24,12 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.gateway.rest.RestFixture;
 import io.kintsugi.testing.TestPools;
 import io.vertx.core.json.JsonObject;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /// Tests the capacity report, plans and the return of a bucket to an automatic layout.
 class CapacityResourceTest extends RestFixture {
@@ -54,6 +65,89 @@ class CapacityResourceTest extends RestFixture {
         CatalogContract.LIST_BUCKETS, KintsugiException.of(FailureCode.UNAVAILABLE, "fenced"));
     assertThat(client.get("/api/v1/pool/capacity").data().getLong("free_bytes"))
         .isEqualTo(120 * GB);
+  }
+
+  /// The bucket writes to `fast`, which holds 120 GB of it. Another 500 GB are on the hard disks.
+  private void givenClasses(boolean overflows) {
+    var pool = TestPools.withFastClass(60, overflows);
+    stubs.respondWith(OriginCapacityContract.GET_POOL_SPACE, pool.space());
+    stubs.respondWith(
+        CatalogStorageClassContract.LIST_STORAGE_CLASSES,
+        new StorageClassList(pool.classes().defined()));
+    var own = bucket("user-uploads", "4+2", LayoutMode.FIXED, 620);
+    stubs.respondWith(
+        CatalogContract.LIST_BUCKETS,
+        new BucketList(List.of(own.inClass("fast", own.layout())), Map.of()));
+    var fast = TestPools.layout("2+1");
+    var shares =
+        List.of(
+            new ClassShare("STANDARD", own.layout(), 500, 500 * GB, 0, 0, 2, 3, 3 * GB),
+            new ClassShare("fast", fast, 120, 120 * GB, 0, 0, 1, 0, 0));
+    var durability =
+        new BucketDurability(
+            own.name(),
+            fast,
+            620,
+            620 * GB,
+            1,
+            Map.of("1", 120L, "2", 500L),
+            null,
+            false,
+            List.of(),
+            null,
+            null,
+            AwaitingUpload.NONE,
+            0,
+            shares);
+    stubs.respondWith(
+        CatalogContract.GET_DURABILITY,
+        new DurabilityReport(List.of(durability), 620, 620 * GB, Instant.EPOCH));
+  }
+
+  private JsonObject checkedGet(String path) {
+    var response = client.get(path);
+    openApi.assertConforms("GET", path, 200, response.json());
+    return response.data();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false, 80", "true, 4080"})
+  void bucketHasTheRoomOfItsClassAndItsOverflow(boolean overflows, long room) {
+    givenClasses(overflows);
+    stubs.respondWith(MetricsContract.GET_POOL_FORECAST, new PoolForecast(Map.of("2+1@fast", 9L)));
+
+    var capacity = checkedGet("/api/v1/pool/capacity");
+    assertThat(firstLayout(capacity).getString("layout")).isEqualTo("2+1@fast");
+    var report = checkedGet("/api/v1/durability").getJsonArray("buckets").getJsonObject(0);
+    assertThat(List.of(firstLayout(capacity), report))
+        .allSatisfy(json ->
+            assertThat(json.getLong("usable_bytes"))
+                .isGreaterThanOrEqualTo(room * GB - GB)
+                .isLessThan(room * GB * 11 / 10));
+    var fast = capacity.getJsonArray("storage_classes").getJsonObject(1);
+    assertThat(fast.getLong("usable_bytes")).isCloseTo(80 * GB, withinPercentage(1));
+    assertThat(fast.getLong("full_in_seconds")).isEqualTo(9);
+    assertThat(capacity.getJsonArray("storage_classes").getJsonObject(0).encode())
+        .contains("\"waiting_objects\":3", "\"wait_code\":\"queued\"");
+
+    stubs.fail(CatalogContract.GET_DURABILITY, KintsugiException.unavailable("counting"));
+    var unknown = checkedGet("/api/v1/pool/capacity").getJsonArray("storage_classes");
+    assertThat(unknown.getJsonObject(1).getMap()).containsEntry("contents", null);
+  }
+
+  @Test
+  void eachClassIsPlannedWithItsOwnOriginsAndData() {
+    givenClasses(false);
+    assertThat(plan("{}").getDouble("used_ratio")).isCloseTo(0.6, withinPercentage(1));
+    assertThat(plan("{'remove':['s0']}").getBoolean("data_fits")).isFalse();
+    assertThat(plan("{'remove':['s0'],'add':[{'size':'1TB'}]}").getBoolean("data_fits")).isFalse();
+    assertThat(
+            plan("{'remove':['s0'],'add':[{'size':'1TB','storage_class':'FAST'}]}")
+                .getBoolean("data_fits"))
+        .isTrue();
+    assertThat(plan("{'replace':[{'id':'s0','size':'1TB'}]}").getBoolean("data_fits")).isTrue();
+    var unknown = "{\"add\":[{\"size\":1,\"storage_class\":\"slow\"}]}";
+    assertThat(client.call("POST", PLAN, unknown).status()).isEqualTo(400);
   }
 
   @Test

@@ -1,0 +1,70 @@
+package io.kintsugi.gateway.rest.resource.bucket;
+
+import io.kintsugi.common.capacity.ClassCapacities;
+import io.kintsugi.common.capacity.StorageClassStatus;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.GetPolicies;
+import io.kintsugi.contract.metrics.MetricsContract;
+import io.kintsugi.contract.metrics.MetricsContract.GetPoolForecast;
+import io.kintsugi.contract.metrics.MetricsContract.PoolForecast;
+import io.kintsugi.core.bus.MessageBus;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import java.util.List;
+import java.util.Map;
+
+/// The part of the capacity report that describes each storage class. What cannot be fetched in
+/// time is null.
+record StorageClassReport(MessageBus bus) {
+  private static final long TIMEOUT_MILLIS = 5_000;
+
+  Future<List<JsonObject>> describe(ClassCapacities pool, List<Bucket> buckets) {
+    var report = bus.request(CatalogContract.GET_DURABILITY, new GetDurability(), TIMEOUT_MILLIS);
+    var policies =
+        bus.request(RuntimeSettingsContract.GET_POLICIES, new GetPolicies(), TIMEOUT_MILLIS);
+    var forecast =
+        bus.request(MetricsContract.GET_POOL_FORECAST, new GetPoolForecast(), TIMEOUT_MILLIS)
+            .map(PoolForecast::secondsByLayout)
+            .otherwise(Map.of());
+    return Future.join(report, policies, forecast)
+        .otherwiseEmpty()
+        .map(_ ->
+            StorageClassStatus.listAll(pool, buckets, report.result(), policies.result()).stream()
+                .map(status -> toJson(status, forecast.result()))
+                .toList());
+  }
+
+  private static JsonObject toJson(StorageClassStatus status, Map<String, Long> forecast) {
+    var room = status.room();
+    var overflow = status.overflow();
+    return new JsonObject()
+        .put("name", status.name())
+        .put("origins", status.origins())
+        .put("layout", room.layout().label())
+        .put(
+            "overflow",
+            overflow == null
+                ? null
+                : JsonObject.of(
+                    "storage_class", overflow.storageClass(), "percent", overflow.percent()))
+        .put("capacity_bytes", CapacityResource.toBytes(room.capacityBytes()))
+        .put("usable_bytes", CapacityResource.toBytes(room.free().usableBytes()))
+        .put("full_in_seconds", forecast.get(ClassCapacities.label(status.name(), room.layout())))
+        .put("contents", status.contents() == null ? null : toJson(status.contents()));
+  }
+
+  private static JsonObject toJson(StorageClassStatus.Contents contents) {
+    var reason = contents.waitReason();
+    return new JsonObject()
+        .put("objects", contents.objects())
+        .put("bytes", contents.bytes())
+        .put("survives_losses", contents.survivesLosses())
+        .put("waiting_objects", contents.waitingObjects())
+        .put("waiting_bytes", contents.waitingBytes())
+        .put("wait_code", reason == null ? null : reason.label())
+        .put("wait_reason", reason == null ? null : reason.text());
+  }
+}
