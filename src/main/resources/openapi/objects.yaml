@@ -376,6 +376,7 @@ components:
         size: {type: integer}
         etag: {type: string}
         modified: {type: string, format: date-time}
+        storage_class: {type: string, description: "In a listing, the class that holds the data"}
       required: [key, size, etag, modified]
       additionalProperties: false
 

@@ -180,6 +180,7 @@ components:
               version_id: {type: string}
               latest: {type: boolean}
               delete_marker: {type: boolean}
+              storage_class: {type: [string, "null"], description: The class that holds the data; null for a delete marker}
               size: {type: integer}
               etag: {type: string}
               modified: {type: string, format: date-time}
@@ -235,6 +236,7 @@ components:
         modified: {type: string, format: date-time}
         content_type: {type: [string, "null"]}
         encryption: {type: [string, "null"], description: SSE-S3 or SSE-C}
+        storage_class: {type: string, description: The class that holds the data}
         metadata:
           type: object
           description: Absent for SSE-C

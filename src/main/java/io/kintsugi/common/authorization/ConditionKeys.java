@@ -25,6 +25,7 @@ public final class ConditionKeys {
   public static final String VERSION_ID = "s3:versionid";
   public static final String COPY_SOURCE = "s3:x-amz-copy-source";
   public static final String METADATA_DIRECTIVE = "s3:x-amz-metadata-directive";
+  public static final String STORAGE_CLASS = "s3:x-amz-storage-class";
   public static final String IF_MATCH = "s3:if-match";
   public static final String IF_NONE_MATCH = "s3:if-none-match";
   public static final String LOCK_MODE = "s3:object-lock-mode";
@@ -47,7 +48,7 @@ public final class ConditionKeys {
           "s3:x-amz-server-side-encryption",
           "s3:x-amz-server-side-encryption-aws-kms-key-id",
           "s3:x-amz-server-side-encryption-customer-algorithm",
-          "s3:x-amz-storage-class",
+          STORAGE_CLASS,
           "s3:x-amz-website-redirect-location");
 
   private static final Set<String> OTHERS =

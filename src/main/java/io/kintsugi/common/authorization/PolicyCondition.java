@@ -81,10 +81,13 @@ final class PolicyCondition {
             : name.replaceFirst("^(String|Numeric|Date)Not(Equals|Like)", "$1$2");
     testsPresence = operator.equals(NULL);
     negated = !positiveName.equals(name);
-    needsAllValues = forAll || (negated && !forAny);
-    resultIfAbsent = ifExists || needsAllValues;
+    // The values of this key are the names of one class, in which case does not matter.
+    boolean namesClass = this.key.equals(ConditionKeys.STORAGE_CLASS);
+    boolean quantifiesAll = forAll || (negated && !forAny);
+    needsAllValues = namesClass ? negated : quantifiesAll;
+    resultIfAbsent = ifExists || quantifiesAll;
     var expected = values.stream().map(this::normalize).distinct().toList();
-    matcher = compile(testsPresence ? "Bool" : positiveName, expected, variables);
+    matcher = compile(testsPresence ? "Bool" : positiveName, expected, variables, namesClass);
     ignoresCase = name.endsWith("IgnoreCase");
     var listed =
         this.key.equals(ConditionKeys.PREFIX) && name.startsWith("String") && !negated
@@ -138,11 +141,14 @@ final class PolicyCondition {
     };
   }
 
-  private static ValueMatcher compile(String operator, List<String> expected, boolean variables) {
+  private static ValueMatcher compile(
+      String operator, List<String> expected, boolean variables, boolean foldsCase) {
     return switch (operator) {
       case "StringEquals", "StringLike", "StringEqualsIgnoreCase" -> {
         UnaryOperator<String> toCase =
-            operator.endsWith("IgnoreCase") ? text -> text.toLowerCase(Locale.ROOT) : text -> text;
+            foldsCase || operator.endsWith("IgnoreCase")
+                ? text -> text.toLowerCase(Locale.ROOT)
+                : text -> text;
         var patterns = patterns(expected, toCase, operator.equals("StringLike"), variables);
         yield (value, user, evaluation) -> {
           var text = toCase.apply(value);

@@ -80,6 +80,11 @@ public final class RequestedAction implements ConditionValues {
     return this;
   }
 
+  public RequestedAction withValues(String conditionKey, List<String> all) {
+    values.put(conditionKey, all);
+    return this;
+  }
+
   /// Adds values that the request amounts to. Only Deny statements see them.
   public RequestedAction withEquivalents(String conditionKey, List<String> others) {
     equivalents.put(conditionKey, others);

@@ -5,6 +5,8 @@ import static io.kintsugi.contract.model.shard.StorageClass.STANDARD;
 import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.model.shard.Segment;
+import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.FailureReason;
@@ -16,6 +18,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The storage classes of a store: resolves their names, and tells where data belongs.
@@ -112,6 +115,29 @@ public record StorageClasses(List<StorageClass> defined) {
     var name = target(assigned, bucket);
     var found = find(name);
     return bucket.inClass(name, found == null ? bucket.layout() : found.layout());
+  }
+
+  /// Returns the names by which a write can ask for a class. STANDARD is not among them, because it
+  /// asks for the class of the bucket.
+  public List<String> namesOf(String name) {
+    var found = find(name);
+    return found == null
+        ? List.of(name)
+        : Stream.concat(Stream.of(found.name()), found.s3Names().stream())
+            .filter(each -> !each.equals(STANDARD))
+            .toList();
+  }
+
+  /// Gives segments that are known only from their footers the class of the origins that hold them.
+  public List<Segment> classify(List<Segment> segments) {
+    return segments.stream()
+        .map(segment ->
+            segment.locations().stream()
+                .filter(ShardLocation::durable)
+                .findFirst()
+                .map(location -> segment.withStorageClass(classOfOrigin(location.originId())))
+                .orElse(segment))
+        .toList();
   }
 
   public String classOfOrigin(String originId) {

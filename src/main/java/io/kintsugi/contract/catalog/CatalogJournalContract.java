@@ -25,12 +25,20 @@ public final class CatalogJournalContract {
   /// The journaled tables that a rebuild reports, with the names of their counts.
   public static final Map<String, String> COUNTED_ROWS =
       Map.of(
-          "policy", "policies",
-          "access.app_user", "users",
-          "access.credential", "credentials",
-          "alert.rule", "alert_rules",
-          "alert.channel", "alert_channels",
-          "notification_target", "notification_targets");
+          "policy",
+          "policies",
+          "access.app_user",
+          "users",
+          "access.credential",
+          "credentials",
+          "alert.rule",
+          "alert_rules",
+          "alert.channel",
+          "alert_channels",
+          "notification_target",
+          "notification_targets",
+          "storage_class",
+          "storage_classes");
 
   /// A best-effort notification that the change log has new entries.
   public static final Topic<ChangesAvailable> CHANGES_AVAILABLE =
@@ -141,7 +149,7 @@ public final class CatalogJournalContract {
   ///
   /// @param seq the sequence number of the last change, or 0 if there is none
   /// @param firstRetainedSeq the oldest change still in the log, or `seq + 1` if the log is empty
-  /// @param maxParity the highest parity count of any bucket
+  /// @param maxParity the highest parity count of any bucket or storage class
   /// @param rebuilding whether a rebuild has started but not finished
   public record JournalState(
       String clusterId,
@@ -324,6 +332,10 @@ public final class CatalogJournalContract {
         List<Segment> segments,
         Instant startedAt) {
       this(bucket, key, versionId, info, segments, startedAt, NO_EPOCH);
+    }
+
+    public ImportVersion withSegments(List<Segment> newSegments) {
+      return new ImportVersion(bucket, key, versionId, info, newSegments, startedAt, epoch);
     }
 
     public ImportVersion withEpoch(long newEpoch) {

@@ -1,5 +1,7 @@
 package io.kintsugi.gateway.s3;
 
+import io.kintsugi.contract.model.object.StoredHeaders;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -398,7 +400,10 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
               .compose(_ -> accessControl.authorize(context, operation))
               .onFailure(cause -> audit.recordEnded(context, operation, Future.failedFuture(cause)))
               .compose(_ -> VersionStateHeaders.loadRules(documents, context, operation))
-              .map(context);
+              .map(_ ->
+                  exchange.access().namesStorageClass()
+                      ? context.withHeader(StoredHeaders.STORAGE_CLASS, StorageClass.STANDARD)
+                      : context);
         });
   }
 

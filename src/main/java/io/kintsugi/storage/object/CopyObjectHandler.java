@@ -34,7 +34,7 @@ import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/// Copies objects. Within a bucket and with the same encryption, the copy shares the segments of
+/// Copies objects. Within a bucket, storage class and encryption, the copy shares the segments of
 /// its source. Otherwise verified data is read from the source and written to new segments.
 final class CopyObjectHandler {
   private static final int MAX_ATTEMPTS = 5;
@@ -111,10 +111,12 @@ final class CopyObjectHandler {
     return jobFactory
         .forObject(request.bucket(), request.key(), sizeBytes, inFooters, encryption)
         .compose(job ->
-            canShare(request, source, encryption)
-                ? share(request, source, info, condition)
-                    .compose(shared -> toResponse(shared, request, source, job, condition))
-                : write(request, source, job, condition));
+            SharedClassCheck.allows(writePipeline, entry, job)
+                .compose(sameClass ->
+                    sameClass && canShare(request, source, encryption)
+                        ? share(request, source, info, condition)
+                            .compose(shared -> toResponse(shared, request, source, job, condition))
+                        : write(request, source, job, condition)));
   }
 
   /// Clients copy an object onto itself to change its metadata or to restore a version, which must

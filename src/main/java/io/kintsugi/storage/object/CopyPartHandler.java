@@ -73,8 +73,12 @@ final class CopyPartHandler {
             request.number(),
             source.range().lengthBytes(),
             request.customerKey())
-        .compose(
-            job -> canReference(entry, job) ? reference(request, source, job) : write(source, job))
+        .compose(job ->
+            SharedClassCheck.allows(writePipeline, entry, job)
+                .compose(sameClass ->
+                    sameClass && canReference(entry, job)
+                        ? reference(request, source, job)
+                        : write(source, job)))
         .map(part ->
             new PartStored(
                 part.etag(),

@@ -152,7 +152,15 @@ public final class Extractor implements AutoCloseable {
       if ((wholeHistory || selection.includesBucket(name))
           && (selection.allVersions() || !version.marker())) {
         boolean isAlsoDirectory = current && bucket.hasDataUnder(key + "/", selection);
-        action.accept(new SelectedVersion(name, key, version, deleted, current, isAlsoDirectory));
+        action.accept(
+            new SelectedVersion(
+                name,
+                key,
+                version,
+                deleted,
+                current,
+                isAlsoDirectory,
+                index.storageClassOf(version)));
       }
     }
   }

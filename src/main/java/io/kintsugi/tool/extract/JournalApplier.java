@@ -216,6 +216,7 @@ final class JournalApplier {
         row.path("live").asBoolean() ? owner : null,
         SegmentWrite.of(
             writeId, row.path("ordinal").asInt(), layout, row.path("footer_bytes").asInt()));
+    index.setStorageClass(writeId, row.path("storage_class").textValue());
   }
 
   /// Returns false if the change is of a kind that this build does not know.
@@ -376,6 +377,7 @@ final class JournalApplier {
 
   private void restripe(ShardChanges.SegmentRestriped body) {
     index.addReplacement(WriteId.parse(body.oldWriteId()), toWrite(body.segment()));
+    index.setStorageClass(WriteId.parse(body.segment().writeId()), body.segment().storageClass());
   }
 
   private StoreIndex.KeyHistory touch(StoredChange change, String bucket, String key) {
@@ -391,7 +393,10 @@ final class JournalApplier {
   }
 
   private void addSegments(WriteId owner, List<StoredSegment> segments) {
-    segments.forEach(segment -> index.putWrite(owner, toWrite(segment)));
+    for (var segment : segments) {
+      index.putWrite(owner, toWrite(segment));
+      index.setStorageClass(WriteId.parse(segment.writeId()), segment.storageClass());
+    }
   }
 
   private static SegmentWrite toWrite(StoredSegment segment) {

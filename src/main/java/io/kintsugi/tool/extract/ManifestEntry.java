@@ -12,6 +12,8 @@ import org.jspecify.annotations.Nullable;
 /// @param version the S3 version id, which is `null` as text for an unversioned object
 /// @param path relative to the target directory; null in a listing and for a delete marker
 /// @param deleted null unless soft delete retains the version
+/// @param storageClass the class that holds the data; null for a delete marker or an uncertain
+///   version
 /// @param uncertain the version is known only from shard footers
 public record ManifestEntry(
     String bucket,
@@ -28,6 +30,7 @@ public record ManifestEntry(
     Map<String, String> headers,
     Map<String, String> metadata,
     @Nullable EncryptionMode encryption,
+    @JsonProperty("storage_class") @Nullable String storageClass,
     boolean uncertain) {
 
   public String toJson() {

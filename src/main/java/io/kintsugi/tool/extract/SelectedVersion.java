@@ -12,7 +12,8 @@ record SelectedVersion(
     IndexedVersion version,
     @Nullable Instant deleted,
     boolean current,
-    boolean isAlsoDirectory) {
+    boolean isAlsoDirectory,
+    @Nullable String storageClass) {
   /// A key can have many deleted null versions, so they go by their internal ids.
   String publicId() {
     boolean isNull = version.nullVersion() && deleted == null;
@@ -36,6 +37,7 @@ record SelectedVersion(
         EncryptionMetadata.strip(info.headers()),
         info.metadata(),
         EncryptionMetadata.mode(info.headers()),
+        storageClass,
         version.uncertain());
   }
 }

@@ -6,6 +6,7 @@ import static java.util.stream.Collectors.mapping;
 import static java.util.stream.Collectors.toList;
 
 import com.fasterxml.jackson.annotation.JsonFormat;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.core.changelog.ObjectChanges;
 import io.kintsugi.core.format.WriteId;
 import io.kintsugi.metadata.catalog.object.VersioningMode;
@@ -41,6 +42,7 @@ import org.jspecify.annotations.Nullable;
 /// | `i` id `m` | The [Parts] of a version that outlive it if they are shared |
 /// | `i` id `o` write id | None; the version or part owns the write |
 /// | `i` id `w` | [SegmentWrite], whether its version is live or not |
+/// | `i` id `c` | The [ClassName] of the write, unless that is STANDARD |
 /// | `i` id `r` | The id of the write that a restripe made of it |
 /// | `u` upload id | The number of gaps before it was seen open, or [#ENDED] |
 /// | `p` part id | [UploadPart] |
@@ -72,6 +74,7 @@ final class StoreIndex {
   /// clear bit saves their search.
   private final BitSet knownWrites = new BitSet();
 
+  private boolean hasClasses;
   private long gaps;
   private long nextNumber;
 
@@ -88,6 +91,8 @@ final class StoreIndex {
   private record Retention(String bucket, Instant deleted) {}
 
   private record Count(long value) {}
+
+  private record ClassName(String name) {}
 
   StoreIndex(SpillingMap map) {
     this.map = map;
@@ -339,6 +344,32 @@ final class StoreIndex {
     if (owner != null) {
       addOwner(owner, write);
     }
+  }
+
+  void setStorageClass(WriteId writeId, @Nullable String name) {
+    if (name != null && !name.equals(StorageClass.STANDARD)) {
+      hasClasses = true;
+      map.put("i" + writeId + "c", new ClassName(name));
+    }
+  }
+
+  /// Returns the class that holds the start of a version, or null if only footers describe it.
+  @Nullable String storageClassOf(IndexedVersion version) {
+    if (version.marker() || version.uncertain()) {
+      return null;
+    }
+    var owner = version.partIds().isEmpty() ? version.id() : version.partIds().getFirst();
+    var first =
+        hasClasses
+            ? writesOf(owner).min(Comparator.comparingInt(SegmentWrite::ordinal)).orElse(null)
+            : null;
+    ClassName found = null;
+    for (var id = first == null ? null : first.writeId();
+        id != null;
+        id = map.get("i" + id + "r", WriteId.class)) {
+      found = map.get("i" + id + "c", ClassName.class);
+    }
+    return found == null ? StorageClass.STANDARD : found.name();
   }
 
   void addOwner(WriteId owner, SegmentWrite write) {

@@ -142,6 +142,7 @@ class CatalogRebuildIT {
               Map.entry("bucket", "SELECT (to_jsonb(r) - 'bucket_id')::text FROM bucket r"),
               Map.entry("bucket_document", "SELECT to_jsonb(r)::text FROM bucket_document r"),
               Map.entry("user_quota", "SELECT to_jsonb(r)::text FROM user_quota r"),
+              Map.entry("storage_class", "SELECT to_jsonb(r)::text FROM storage_class r"),
               Map.entry("origin", "SELECT to_jsonb(r)::text FROM origin r"),
               Map.entry("policy", "SELECT to_jsonb(r)::text FROM policy r"),
               Map.entry("version", selectWithBucketName("version")),

@@ -141,7 +141,13 @@ public final class ObjectFixture extends VerticleBase {
     var refs = new ArrayList<OriginRef>();
     for (int i = 0; i < origins.size() && refs.size() < count; i++) {
       var origin = origins.get((int) Math.floorMod(request.seed() + i, (long) origins.size()));
-      if (origin.selectable
+      if ((request.storageClass() == null
+              || catalog
+                  .storageClasses
+                  .all()
+                  .classOfOrigin(origin.id)
+                  .equals(request.storageClass()))
+          && origin.selectable
           && origin.roomBytes >= request.shardBytes()
           && (useStalled || !origin.stalled)
           && !request.avoid().contains(origin.id)) {

@@ -28,6 +28,10 @@ public final class VersionAttributes {
   /// `version.storage_class`, and does not follow later assignments.
   public static final String STORAGE_CLASS = "storage-class";
 
+  /// The value of [#STORAGE_CLASS] for a write that asks for the class of its bucket. Unlike a copy
+  /// that asks for none, it does not share data that is in another class.
+  public static final String CLASS_OF_BUCKET = "";
+
   /// Followed by the key of a tag.
   public static final String TAG_PREFIX = "tag:";
 
@@ -69,6 +73,16 @@ public final class VersionAttributes {
     var selected = new HashMap<>(attributes);
     selected.keySet().removeIf(name -> prefixes.stream().noneMatch(name::startsWith));
     return selected;
+  }
+
+  /// Assigns a storage class to a new version. Null changes nothing.
+  public static ObjectInfo withStorageClass(ObjectInfo info, @Nullable String storageClass) {
+    if (storageClass == null) {
+      return info;
+    }
+    var attributes = new HashMap<>(info.attributes());
+    attributes.put(STORAGE_CLASS, storageClass);
+    return info.withAttributes(attributes);
   }
 
   /// Returns the `headers` field of a footer.

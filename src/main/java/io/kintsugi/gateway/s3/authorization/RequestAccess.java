@@ -18,10 +18,12 @@ import io.kintsugi.common.authorization.S3Action;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.contract.retention.RetentionRule;
 import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -34,6 +36,7 @@ public final class RequestAccess {
   private @Nullable BucketAccess source;
   private @Nullable RequestedAction creation;
   private Map<String, String> newObjectAttributes = Map.of();
+  private boolean namesStorageClass;
 
   RequestAccess(Principal principal, BucketAccess bucket) {
     this.principal = principal;
@@ -116,7 +119,7 @@ public final class RequestAccess {
     }
   }
 
-  /// Returns the owner and ACL attributes for the object that the request creates.
+  /// Returns the owner, ACL and storage class attributes for the object that the request creates.
   public Map<String, String> newObjectAttributes() {
     return newObjectAttributes;
   }
@@ -157,6 +160,19 @@ public final class RequestAccess {
     }
     return S3GatewayException.of(
         object().isAllowedAnyObjectUnderPolicy() ? error.code() : S3ErrorCode.ACCESS_DENIED);
+  }
+
+  /// Returns whether the storage class in the request has become an attribute, and must not be
+  /// stored as a header too.
+  public boolean namesStorageClass() {
+    return namesStorageClass;
+  }
+
+  void setStorageClass(String assigned, boolean headerStored) {
+    var attributes = new HashMap<>(newObjectAttributes);
+    attributes.put(VersionAttributes.STORAGE_CLASS, assigned);
+    setNewObjectAttributes(attributes);
+    namesStorageClass = !headerStored;
   }
 
   void setSource(BucketAccess access) {

@@ -9,12 +9,18 @@ import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.common.authorization.AclHeaders;
 import io.kintsugi.common.authorization.BucketAccess;
 import io.kintsugi.common.authorization.BucketAccessRules;
+import io.kintsugi.common.authorization.ConditionKeys;
 import io.kintsugi.common.authorization.RequestedAction;
 import io.kintsugi.common.authorization.S3Action;
+import io.kintsugi.common.placement.StorageClassCache;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.model.object.StoredHeaders;
+import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.s3.auth.S3Authorizer;
 import io.kintsugi.gateway.s3.auth.S3Authorizer.RequiredAccess;
@@ -39,17 +45,65 @@ public final class S3AccessControl {
   private final RuntimeEnvironment env;
   private final BucketDocumentCache documents;
   private final Predicate<String> isTree;
+  private final StorageClassCache storageClasses;
 
   public S3AccessControl(
       RuntimeEnvironment env, BucketDocumentCache documents, Predicate<String> isTree) {
     this.env = env;
     this.documents = documents;
     this.isTree = isTree;
+    storageClasses = new StorageClassCache(env);
   }
 
   /// Attaches a [RequestAccess] to the exchange. Throws or fails with AccessDenied unless the
   /// caller may perform the operation.
   public Future<Void> authorize(S3RequestContext context, S3Operation operation) {
+    var header = context.head().header(StoredHeaders.STORAGE_CLASS);
+    if (header == null
+        || !createsObject(operation)
+        || isTree.test(requireNonNull(operation.bucket()))) {
+      return authorize(context, operation, null);
+    }
+    var principal = context.authenticated().principal();
+    return storageClasses
+        .get()
+        .compose(classes -> {
+          if (classes.isEmpty()) {
+            return authorize(context, operation, null);
+          }
+          var choice = StorageClassChoice.of(header, classes, principal);
+          return authorize(context, operation, choice)
+              .compose(_ ->
+                  findAssignedClass(choice, classes, principal, requireNonNull(operation.bucket())))
+              .onSuccess(assigned ->
+                  context.exchange().access().setStorageClass(assigned, choice.stored()))
+              .mapEmpty();
+        });
+  }
+
+  private static boolean createsObject(S3Operation operation) {
+    return operation instanceof S3Operation.PutObject
+        || operation instanceof S3Operation.CopyObject
+        || operation instanceof S3Operation.CreateUpload;
+  }
+
+  /// Whoever may write to a bucket may name its class. The object then follows the bucket.
+  private Future<String> findAssignedClass(
+      StorageClassChoice choice, StorageClasses classes, Principal principal, String bucket) {
+    var wanted = choice.storageClass();
+    if (wanted == null || choice.permitted()) {
+      return Future.succeededFuture(requireNonNullElse(wanted, VersionAttributes.CLASS_OF_BUCKET));
+    }
+    return env.bus()
+        .request(CatalogContract.GET_BUCKET, new CatalogContract.GetBucket(bucket))
+        .map(found ->
+            classes.target(null, found).equals(wanted)
+                ? VersionAttributes.CLASS_OF_BUCKET
+                : classes.requireUsable(principal, wanted));
+  }
+
+  private Future<Void> authorize(
+      S3RequestContext context, S3Operation operation, @Nullable StorageClassChoice choice) {
     var principal = context.authenticated().principal();
     var rules = rulesOf(context.documents(), operation.bucket(), principal);
     var target =
@@ -71,6 +125,9 @@ public final class S3AccessControl {
             context.head(),
             operation,
             context.exchange().now());
+    if (choice != null) {
+      action.withValues(ConditionKeys.STORAGE_CLASS, choice.names());
+    }
     return authorizeTarget(context, operation, access, action)
         .compose(_ -> {
           requireExpectedOwner(context, "x-amz-expected-bucket-owner", context.documents(), rules);
@@ -81,11 +138,9 @@ public final class S3AccessControl {
               : Future.succeededFuture();
         })
         .compose(_ ->
-            switch (operation) {
-              case S3Operation.PutObject _, S3Operation.CopyObject _, S3Operation.CreateUpload _ ->
-                  authorizeNewObject(context, access, first.bucket());
-              default -> Future.succeededFuture();
-            });
+            createsObject(operation)
+                ? authorizeNewObject(context, access, first.bucket())
+                : Future.succeededFuture());
   }
 
   private BucketAccess accessTo(

@@ -266,7 +266,7 @@ public final class MultipartHandlers {
   }
 
   private static XmlWriter writeSettings(XmlWriter xml, ObjectInfo info) {
-    xml.put("StorageClass", ObjectHeaders.storageClassOf(info));
+    xml.put("StorageClass", ObjectHeaders.storageClassOfUpload(info));
     return ChecksumHeaders.writeScheme(xml, ChecksumScheme.fromHeaders(info.headers()));
   }
 

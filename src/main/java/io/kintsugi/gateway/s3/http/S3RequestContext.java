@@ -10,6 +10,7 @@ import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.S3RequestHead;
 import io.kintsugi.gateway.web.document.BucketDocuments;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.Map;
 
 /// An authenticated request and its HTTP exchange, as passed to the handlers.
@@ -21,6 +22,21 @@ public record S3RequestContext(
 
   public S3RequestHead head() {
     return authenticated.head();
+  }
+
+  /// Returns the request as if it had been sent with this header.
+  public S3RequestContext withHeader(String name, String value) {
+    var head = head();
+    var headers = new HashMap<>(head.headers());
+    headers.put(name, value);
+    var changed =
+        new AuthenticatedRequest(
+            authenticated.principal(),
+            new S3RequestHead(head.method(), head.path(), head.params(), headers),
+            authenticated.payload(),
+            authenticated.signer(),
+            authenticated.key());
+    return new S3RequestContext(exchange, changed, documents);
   }
 
   /// Returns the user, by whom requests share the node. It is empty for an anonymous request.

@@ -1,10 +1,12 @@
 package io.kintsugi.gateway.s3.protocol;
 
 import io.kintsugi.common.encryption.EncryptionMetadata;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.model.checksum.ObjectChecksum;
 import io.kintsugi.contract.model.object.CopyOptions;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.StoredHeaders;
+import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.core.Pure;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
@@ -46,16 +48,6 @@ public final class ObjectHeaders {
           "content-language",
           "expires");
 
-  /// The classes with immediate access. They are stored and reported, but all behave alike.
-  private static final Set<String> STORAGE_CLASSES =
-      Set.of(
-          "STANDARD",
-          "REDUCED_REDUNDANCY",
-          "STANDARD_IA",
-          "ONEZONE_IA",
-          "INTELLIGENT_TIERING",
-          "GLACIER_IR");
-
   private ObjectHeaders() {}
 
   /// Returns the stored headers that a copy never takes from its source.
@@ -63,7 +55,7 @@ public final class ObjectHeaders {
     var headers = new LinkedHashMap<String, String>();
     var storageClass = head.header(StoredHeaders.STORAGE_CLASS);
     if (storageClass != null && !storageClass.equals(DEFAULT_STORAGE_CLASS)) {
-      if (!STORAGE_CLASSES.contains(storageClass)) {
+      if (!StorageClasses.IMMEDIATE_S3_NAMES.contains(storageClass)) {
         throw S3GatewayException.of(S3ErrorCode.INVALID_STORAGE_CLASS);
       }
       headers.put(StoredHeaders.STORAGE_CLASS, storageClass);
@@ -86,6 +78,12 @@ public final class ObjectHeaders {
   /// Returns the name of a storage class as stored, where null means the default.
   public static String storageClass(@Nullable String stored) {
     return stored == null ? DEFAULT_STORAGE_CLASS : stored;
+  }
+
+  /// An upload that names no class reports STANDARD, which stands for the class of its bucket.
+  public static String storageClassOfUpload(ObjectInfo upload) {
+    var assigned = upload.attributes().getOrDefault(VersionAttributes.STORAGE_CLASS, "");
+    return assigned.isEmpty() ? storageClassOf(upload) : assigned;
   }
 
   public static String storageClassOf(ObjectInfo info) {

@@ -1,6 +1,7 @@
 package io.kintsugi.metadata.catalog.bucket;
 
 import io.kintsugi.common.placement.PoolTopology;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
@@ -15,6 +16,7 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.bucket.SoftDelete;
 import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -114,9 +116,13 @@ public final class BucketRepository {
   }
 
   /// Returns null if the origins are independent local origins of a single node, and none drains.
-  private static @Nullable ErasureLayout clusterLayout(List<OriginState> origins) {
+  private static @Nullable ErasureLayout clusterLayout(List<OriginState> all) {
+    // The bucket's own layout applies only there. If there is no such origin, it does not matter.
+    var standard = StorageClasses.originsOf(StorageClass.STANDARD, all);
+    var origins = standard.isEmpty() ? all : standard;
     var topology = PoolTopology.of(origins);
-    return topology.spansNodes()
+    return origins.size() < all.size()
+            || topology.spansNodes()
             || topology.limitsTolerance()
             || origins.stream().anyMatch(OriginState::remote)
             || origins.stream().anyMatch(origin -> origin.flags().contains(OriginState.DRAINING))

@@ -52,7 +52,8 @@ public final class ChangeLogRepository {
 
   private static final String STATE =
       "SELECT c.cluster_id, k.seq, (SELECT coalesce(min(h.seq), k.seq + 1) FROM change h),"
-          + " (SELECT coalesce(max(b.m), 0)::int FROM bucket b), EXISTS (SELECT FROM rebuild)"
+          + " (SELECT greatest(max(b.m), (SELECT max(m) FROM storage_class), 0)::int FROM bucket b),"
+          + " EXISTS (SELECT FROM rebuild)"
           + " FROM cluster c, change_sequence k";
 
   /// The second column shows that everything but the counter was truncated: only a snapshot on an

@@ -59,7 +59,7 @@ public final class ChangeSequencer {
                u.headers::jsonb, u.metadata::jsonb, u.created, u.segments,
                u.part_sizes::bigint[], u.marker, u.null_version, base + u.i, u.attributes::jsonb,
                now(), u.data_id,
-               CASE WHEN u.data_id IS NULL THEN u.attributes::jsonb ->> 'storage-class' END
+               CASE WHEN u.data_id IS NULL THEN nullif(u.attributes::jsonb ->> 'storage-class', '') END
           FROM allocated, unnest($5::uuid[], $6::int[], $7::text[], $8::bigint[], $9::text[],
                             $10::text[], $11::text[], $12::text[], $13::timestamptz[],
                             $14::int[], $15::text[], $16::bool[], $17::bool[], $18::int[],

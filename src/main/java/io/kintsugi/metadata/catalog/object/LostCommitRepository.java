@@ -14,6 +14,7 @@ import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.metadata.catalog.bucket.StorageClassRepository;
 import io.kintsugi.metadata.catalog.db.AdvisoryLocks;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlRows;
@@ -166,7 +167,11 @@ public final class LostCommitRepository {
                         version.key(),
                         version.startedAt().atOffset(ZoneOffset.UTC))
                     .map(later -> later.size() == 0 && newest.add(version)))
-        .compose(_ -> SequentialFutures.forEach(newest, version -> commit(tx, version)))
+        .compose(_ -> StorageClassRepository.load(tx))
+        .compose(classes ->
+            SequentialFutures.forEach(
+                newest,
+                version -> commit(tx, version.withSegments(classes.classify(version.segments())))))
         .map(_ -> new ImportResult(newest.isEmpty() ? "its key was modified later" : null));
   }
 

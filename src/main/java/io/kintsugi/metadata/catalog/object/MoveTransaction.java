@@ -54,6 +54,7 @@ public final class MoveTransaction {
           VersionAttributes.OWNER,
           VersionAttributes.ACL,
           VersionAttributes.TAG_PREFIX,
+          VersionAttributes.STORAGE_CLASS,
           ImportAttributes.FORMER);
 
   private final RuntimeEnvironment env;

@@ -18,6 +18,7 @@ import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.StoredHeaders;
 import io.kintsugi.contract.model.object.UploadCondition;
+import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.UploadCompleted;
@@ -50,7 +51,22 @@ import org.jspecify.annotations.Nullable;
 public final class MultipartCompleter {
   private static final String PARTS =
       "SELECT number, part_id, size_bytes, etag, segments, checksum, data_id,"
-          + " coalesce(data_offset, 0) AS data_offset FROM part WHERE upload_id = $1 AND number = ANY($2::int[])";
+          + " coalesce(data_offset, 0) AS data_offset,"
+          + " (SELECT min(overflow) FROM storage_class) IS NOT NULL AS may_overflow FROM part WHERE upload_id = $1 AND number = ANY($2::int[])";
+
+  /// Finds the furthest storage class to which one of the parts `$2` of upload `$1` has overflowed.
+  private static final String FIND_OVERFLOW_CLASS =
+      """
+      WITH RECURSIVE chain (name, step) AS (
+        SELECT target_class(u.attributes ->> 'storage-class', b.settings) COLLATE "C", 0
+          FROM upload u JOIN bucket b USING (bucket_id) WHERE u.upload_id = $1
+        UNION ALL
+        SELECT target_class(c.overflow, '{}') COLLATE "C", step + 1 FROM chain JOIN storage_class c USING (name)
+         WHERE c.overflow IS NOT NULL AND step < (SELECT count(name) FROM storage_class))
+      SELECT name FROM chain WHERE step > 0 AND name IN (
+        SELECT unnest(holding_classes(part_id)) FROM part WHERE upload_id = $1 AND number = ANY($2::int[]))
+       ORDER BY step DESC LIMIT 1
+      """;
 
   /// Marks upload `$1` as completed with version `$2`, part list `$3` and part checksums `$4`.
   private static final String MARK_COMPLETED =
@@ -96,7 +112,8 @@ public final class MultipartCompleter {
       UUID uploadId,
       Row upload,
       LockedBucket bucket,
-      Map<Integer, StoredPart> storedParts) {
+      Map<Integer, StoredPart> storedParts,
+      @Nullable String overflowClass) {
     List<StoredPart> parts() {
       var parts = new ArrayList<StoredPart>();
       for (var ref : request.parts()) {
@@ -146,7 +163,13 @@ public final class MultipartCompleter {
             request.key());
     var numbers = request.parts().stream().map(PartRef::number).toArray(Integer[]::new);
     var storedParts = Database.run(tx, PARTS, uploadId, numbers);
-    return Future.all(bucket, uploads, storedParts)
+    Future<@Nullable String> overflowClass =
+        storedParts.compose(rows ->
+            rows.size() > 0 && rows.iterator().next().getBoolean("may_overflow")
+                ? Database.run(tx, FIND_OVERFLOW_CLASS, uploadId, numbers)
+                    .map(found -> found.size() == 0 ? null : found.iterator().next().getString(0))
+                : Future.succeededFuture());
+    return Future.all(bucket, uploads, overflowClass)
         .compose(_ -> {
           if (uploads.result().size() == 0) {
             throw MultipartUploadRepository.uploadNotFound(request.uploadId());
@@ -162,7 +185,12 @@ public final class MultipartCompleter {
                 createVersion(
                     tx,
                     new LockedUpload(
-                        request, uploadId, row, lockedBucket, toStoredParts(storedParts.result())),
+                        request,
+                        uploadId,
+                        row,
+                        lockedBucket,
+                        toStoredParts(storedParts.result()),
+                        overflowClass.result()),
                     etag);
             case ABORTED -> throw MultipartUploadRepository.uploadNotFound(request.uploadId());
           };
@@ -257,7 +285,9 @@ public final class MultipartCompleter {
 
   private ObjectInfo toObjectInfo(LockedUpload locked, String etag) {
     var upload = MultipartUploadRepository.toUpload(locked.upload());
-    var info = UploadCondition.OBJECT.removeFrom(upload.info());
+    var info =
+        VersionAttributes.withStorageClass(
+            UploadCondition.OBJECT.removeFrom(upload.info()), locked.overflowClass());
     var checksum =
         MultipartChecksum.resolve(
             locked.request(), ChecksumScheme.fromHeaders(info.headers()), locked::checksumOf);

@@ -22,6 +22,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.UnreadableCount;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.metadata.catalog.bucket.StorageClassRepository;
 import io.kintsugi.metadata.catalog.changelog.BucketUsageCounters;
 import io.kintsugi.metadata.catalog.changelog.CatalogFence;
 import io.kintsugi.metadata.catalog.changelog.ChangeLogRepository;
@@ -321,7 +322,12 @@ public final class CatalogRebuildRepository {
   public Future<ImportResult> importVersion(ImportVersion request) {
     fence.requireFenced();
     return inRebuildTransaction(
-        db, request.epoch(), tx -> new UnjournaledVersionImporter(tx, request).run());
+        db,
+        request.epoch(),
+        tx ->
+            StorageClassRepository.load(tx)
+                .map(classes -> request.withSegments(classes.classify(request.segments())))
+                .compose(version -> new UnjournaledVersionImporter(tx, version).run()));
   }
 
   public Future<CatalogContents> finish(FinishRebuild request) {

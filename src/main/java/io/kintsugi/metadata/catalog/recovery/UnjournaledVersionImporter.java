@@ -4,6 +4,7 @@ import io.kintsugi.common.journal.StoredObjectMapper;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ImportResult;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ImportVersion;
+import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.ObjectCommitted;
@@ -43,9 +44,10 @@ final class UnjournaledVersionImporter {
   private static final String INSERT_OWNER =
       """
       INSERT INTO version (version_id, bucket_id, key, size_bytes, etag, headers, metadata, created,
-                           segments, part_sizes, seq, deleted_seq, live_references, retained_references)
+                           segments, part_sizes, seq, deleted_seq, live_references, retained_references,
+                           storage_class)
       SELECT $1, $2, $3, $4, $5, $6::text::jsonb, '{}', $7, $8, '{}', min(seq) - 1, min(seq),
-             count(*) FILTER (WHERE deleted_seq IS NULL), count(*) FILTER (WHERE retained)
+             count(*) FILTER (WHERE deleted_seq IS NULL), count(*) FILTER (WHERE retained), nullif($9::text, '')
         FROM version WHERE data_id = $1 AND bucket_id = $2 AND (deleted_seq IS NULL OR retained)
       HAVING count(*) > 0
       """;
@@ -103,7 +105,8 @@ final class UnjournaledVersionImporter {
             DigestColumns.etag(info, id),
             DigestColumns.ofVersion(info, id, null).headers(),
             created,
-            version.segments().size())
+            version.segments().size(),
+            info.attributes().get(VersionAttributes.STORAGE_CLASS))
         .compose(inserted -> {
           if (inserted.rowCount() == 0) {
             return Future.succeededFuture(new ImportResult("its key was modified later"));

@@ -54,7 +54,7 @@ final class VersionReplayer {
         SELECT b.bucket_id, u.key, u.seq, u.version_id, u.size_bytes, u.etag, u.content_type,
                u.headers::jsonb, u.metadata::jsonb, u.created, u.segments,
                u.part_sizes::bigint[], u.marker, u.null_version, u.attributes::jsonb, u.at, u.data_id,
-               CASE WHEN u.data_id IS NULL THEN u.attributes::jsonb ->> 'storage-class' END
+               CASE WHEN u.data_id IS NULL THEN nullif(u.attributes::jsonb ->> 'storage-class', '') END
           FROM unnest($1::text[], $2::text[], $3::bigint[], $4::uuid[], $5::bigint[], $6::text[],
                       $7::text[], $8::text[], $9::text[], $10::timestamptz[], $11::int[],
                       $12::text[], $13::bool[], $14::bool[], $15::text[], $16::timestamptz[], $17::uuid[])

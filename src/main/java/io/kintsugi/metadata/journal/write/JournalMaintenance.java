@@ -105,6 +105,11 @@ public final class JournalMaintenance {
   /// The sequence number that every membership file has to reach.
   private long witnessSeq;
 
+  /// The same without the periodic updates, which would keep idle disks from spinning down. It
+  /// applies outside the journal's storage class. Those files still name the writers, so a catalog
+  /// that only they vouch for stays unproven.
+  private long restingWitnessSeq;
+
   private Instant nextWitnessUpdate = Instant.MIN;
 
   /// The writers in the membership that was last sent to the origins; null while that changes.
@@ -295,6 +300,7 @@ public final class JournalMaintenance {
   /// Records on every reachable origin that the journal has reached `seq`. Maintenance retries the
   /// origins that fail.
   public Future<Void> updateWitnesses(long seq) {
+    restingWitnessSeq = seq;
     witnessSeq = seq;
     return Future.all(publishMembership(), remoteCopier.copyNow()).mapEmpty();
   }
@@ -407,8 +413,7 @@ public final class JournalMaintenance {
           return localWitness
               .update(replicator.clusterId(), membership, witnessSeq)
               .map(_ -> {
-                var written =
-                    membershipStore.publish(membership, witnessSeq, error -> originError = error);
+                var written = publishToOrigins(membership);
                 if (announcedWriters == null) {
                   announcedWriters = writers;
                   announcement =
@@ -418,6 +423,35 @@ public final class JournalMaintenance {
                 }
                 return new Publication(written);
               });
+        });
+  }
+
+  private Future<Void> publishToOrigins(PoolMembership membership) {
+    var journalClass = replicator.preferredClass();
+    var writers = replicator.writers();
+    long activeSeq = witnessSeq;
+    long restingSeq = restingWitnessSeq;
+    return JournalRequests.listOrigins(env)
+        .compose(origins -> {
+          var byRest =
+              origins.stream()
+                  .collect(
+                      Collectors.partitioningBy(origin ->
+                          journalClass != null
+                              && !origin.storageClass().equals(journalClass)
+                              && !writers.contains(origin.id())));
+          return Future.all(
+                  membershipStore.publish(
+                      membership,
+                      activeSeq,
+                      byRest.getOrDefault(false, List.of()),
+                      error -> originError = error),
+                  membershipStore.publish(
+                      membership,
+                      restingSeq,
+                      byRest.getOrDefault(true, List.of()),
+                      error -> originError = error))
+              .mapEmpty();
         });
   }
 
@@ -539,7 +573,8 @@ public final class JournalMaintenance {
         .compose(_ -> listOrigins())
         .compose(origins -> {
           var chosen =
-              JournalPlacementPolicy.choose(origins, List.of(), Set.of(), Set.of(), copies);
+              JournalPlacementPolicy.choose(
+                  origins, List.of(), Set.of(), Set.of(), copies, replicator.preferredClass());
           return new SnapshotWriter(env, keys.current(), catalog.clusterId(), name, chosen).run();
         })
         .compose(sizeBytes ->

@@ -83,6 +83,17 @@ public final class JournalPlacementPolicy {
       Set<String> failed,
       Set<String> recentlyFailed,
       int count) {
+    return choose(origins, current, failed, recentlyFailed, count, null);
+  }
+
+  /// Also prefers the origins of a storage class, but only among those that are equally safe.
+  static List<OriginState> choose(
+      List<OriginState> origins,
+      Collection<String> current,
+      Set<String> failed,
+      Set<String> recentlyFailed,
+      int count,
+      @Nullable String preferredClass) {
     var domains = new HashSet<String>();
     origins.stream()
         .filter(origin -> current.contains(origin.id()))
@@ -103,6 +114,7 @@ public final class JournalPlacementPolicy {
                         || topology.countInGroupOf(origin.id(), holders) > 0))
             .thenComparing(origin -> !origin.writable())
             .thenComparing(origin -> origin.health() != HealthStatus.HEALTHY)
+            .thenComparing(origin -> !origin.storageClass().equals(preferredClass))
             .thenComparingInt(OriginState::priority)
             .thenComparing(Comparator.comparingLong(OriginState::freeBytes).reversed())
             .thenComparing(OriginState::id);
@@ -140,6 +152,26 @@ public final class JournalPlacementPolicy {
               && isSpread(others, available)) {
             return origin.id();
           }
+        }
+      }
+    }
+    return null;
+  }
+
+  /// Returns a holder in another storage class whose place an origin of the preferred one can take
+  /// without loss of safety, or null if there is none.
+  ///
+  /// @param available the origins without a recent failure
+  static @Nullable String findOutsideClass(
+      List<String> holders, List<OriginState> available, String preferredClass) {
+    for (var origin : available) {
+      if (holders.contains(origin.id()) && !origin.storageClass().equals(preferredClass)) {
+        var others = new ArrayList<>(holders);
+        others.remove(origin.id());
+        // The holder is a candidate itself, so one that is chosen instead is at least as safe.
+        if (choose(available, others, Set.of(), Set.of(), 1, preferredClass).stream()
+            .anyMatch(successor -> successor.storageClass().equals(preferredClass))) {
+          return origin.id();
         }
       }
     }

@@ -66,6 +66,8 @@ public final class JournalReplicator {
   private final KeyRing keys;
   private final long instanceId;
   private final Map<String, Instant> penalizedUntil = new HashMap<>();
+  private final JournalClassPreference classPreference = new JournalClassPreference();
+  private @Nullable String preferredClass;
   private List<JournalAppender> appenders = new ArrayList<>();
   private List<Promise<Long>> nextRoundWaiters = new ArrayList<>();
   private List<Promise<Long>> currentRoundWaiters = new ArrayList<>();
@@ -160,6 +162,11 @@ public final class JournalReplicator {
 
   List<String> writers() {
     return writers;
+  }
+
+  /// Returns the storage class that should hold the copies, or null for any.
+  @Nullable String preferredClass() {
+    return preferredClass;
   }
 
   /// Makes the next record count as a change of [#writers], wherever it is written.
@@ -459,15 +466,20 @@ public final class JournalReplicator {
             .encode(keys.current()));
   }
 
-  /// The journal must survive as many failures as the most redundant bucket.
+  /// The journal must survive as many failures as the most redundant bucket or storage class.
   private Future<?> refreshParity(List<Change> changes) {
-    boolean bucketsChanged =
-        changes.stream().anyMatch(change -> ChangeKind.of(change.kind()).isBucketChange());
+    boolean bucketsChanged = changes.stream().anyMatch(JournalReplicator::mayChangeParity);
     return bucketsChanged
         ? env.bus()
             .request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
             .onSuccess(state -> maxParity = Math.max(maxParity, state.maxParity()))
         : Future.succeededFuture();
+  }
+
+  private static boolean mayChangeParity(Change change) {
+    var kind = ChangeKind.of(change.kind());
+    return kind.isBucketChange()
+        || (kind == ChangeKind.ROW_CHANGED && change.bodyJson().contains("\"storage_class\""));
   }
 
   /// Returns whether the copies are spread over nodes.
@@ -499,6 +511,7 @@ public final class JournalReplicator {
     targetCopies = JournalPlacementPolicy.targetCopies(maxParity, origins);
     // Additional replicas lack the earlier changes.
     underReplicated |= targetCopies > before;
+    preferredClass = classPreference.choose(origins, targetCopies);
   }
 
   private void dropUnusableAppenders(List<OriginState> origins) {
@@ -529,6 +542,14 @@ public final class JournalReplicator {
       var remote = JournalPlacementPolicy.findReplaceableRemote(holders, available);
       if (kept.removeIf(appender -> appender.originId().equals(remote))) {
         LOG.info("Journal replica moves to a local origin from={}", remote);
+      } else if (preferredClass != null) {
+        var outside = JournalPlacementPolicy.findOutsideClass(holders, available, preferredClass);
+        if (kept.removeIf(appender -> appender.originId().equals(outside))) {
+          LOG.info(
+              "Journal replica moves to another storage class from={} class={}",
+              outside,
+              preferredClass);
+        }
       }
     }
     appenders = kept;
@@ -552,7 +573,12 @@ public final class JournalReplicator {
     var currentOrigins = appenders.stream().map(JournalAppender::originId).toList();
     int missing = targetCopies - appenders.size();
     JournalPlacementPolicy.choose(
-            write.origins(), currentOrigins, write.failed(), penalizedUntil.keySet(), missing)
+            write.origins(),
+            currentOrigins,
+            write.failed(),
+            penalizedUntil.keySet(),
+            missing,
+            preferredClass)
         .forEach(origin -> appenders.add(new JournalAppender(env, origin, this::newChangeFile)));
     assert holds(busy, "records are written only during a round");
     assert holds(
@@ -566,12 +592,15 @@ public final class JournalReplicator {
     if (targets.isEmpty()) {
       return checkCopyCount(write);
     }
+    long startNanos = env.nanos();
     var appends =
         targets.stream()
             .map(appender ->
                 appender
                     .append(write.record())
                     .onSuccess(write.succeeded()::add)
+                    .onSuccess(_ ->
+                        classPreference.recordAppend(appender.originId(), env.nanos() - startNanos))
                     .onFailure(
                         cause -> onAppendFailed(write, appender, KintsugiException.from(cause))))
             .toList();

@@ -2,7 +2,6 @@ package io.kintsugi.storage.object.write;
 
 import io.kintsugi.common.shard.WriteSession;
 import io.kintsugi.common.transfer.WriteMemory;
-import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.shard.ErasureLayout;
@@ -49,8 +48,8 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
 
   private final SegmentWriterContext context;
   private PartialManifest target;
-  private final ErasureLayout targetLayout;
-  private final Bucket bucket;
+  private ErasureLayout targetLayout;
+  private final WriteDestination destination;
   private final long placementSeed;
   private final WriteSession.Reservation reservation;
   private final WriteMemory memory;
@@ -66,13 +65,13 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
   FailoverSegmentWriter(
       SegmentWriterContext context,
       PartialManifest target,
-      Bucket bucket,
+      WriteDestination destination,
       long placementSeed,
       WriteSession.Reservation reservation,
       WriteMemory memory) {
     this.context = context;
     this.target = target;
-    this.bucket = bucket;
+    this.destination = destination;
     this.placementSeed = placementSeed;
     this.reservation = reservation;
     this.memory = memory;
@@ -88,15 +87,27 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
     return place(avoidedOrigins, targetLayout)
         .compose(preferred -> {
           var placement =
-              WriteLayoutDecision.orStalled(targetLayout, bucket.onShortage(), preferred);
-          var write = WriteLayoutDecision.require(targetLayout, bucket.onShortage(), placement);
+              WriteLayoutDecision.orStalled(
+                  targetLayout, destination.bucket().onShortage(), preferred);
+
+          if (destination.overflowIfRefused(targetLayout, placement)) {
+            adoptLayoutOfClass();
+            return open(writeId, etagHasher);
+          }
+          var write =
+              WriteLayoutDecision.require(
+                  targetLayout, destination.bucket().onShortage(), placement);
           CrashPoint.WRITE_PLACED.hit();
           var draft = draft(writeId, write.layout());
           int minShards = Objects.requireNonNullElse(placement.requiredAcks(), 0);
           return context
               .remoteShards()
               .plan(
-                  bucket.remoteWritePolicy(), draft, placement.origins(), write.quorum(), minShards)
+                  destination.bucket().remoteWritePolicy(),
+                  draft,
+                  placement.origins(),
+                  write.quorum(),
+                  minShards)
               .<Void>map(plan -> {
                 if (failure != null) {
                   throw failure;
@@ -113,6 +124,12 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
                     : cause));
   }
 
+  private void adoptLayoutOfClass() {
+    var geometry = RedundancyPolicy.of(destination.bucket()).geometry(target.segment().sizeBytes());
+    target = target.withGeometry(geometry);
+    targetLayout = new ErasureLayout(geometry.k(), geometry.m());
+  }
+
   /// Places shards of the size that `layout` gives them. If too few origins have room, the narrower
   /// layout has larger shards, so the placement is repeated for those.
   private Future<Placement> place(Set<String> avoid, ErasureLayout layout) {
@@ -120,11 +137,11 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
         new PlacementRequest(
                 targetLayout.shards(),
                 List.copyOf(avoid),
-                bucket.strategy(),
+                destination.bucket().strategy(),
                 draft(target.writeId(), layout).layout().shardFileBytes(ESTIMATED_FOOTER_BYTES),
                 placementSeed)
             .withGroupLimit(GroupLimit.ofNewSegment(targetLayout.m()))
-            .withStorageClass(bucket.storageClass());
+            .withStorageClass(destination.bucket().storageClass());
     return context
         .env()
         .bus()
@@ -137,7 +154,7 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
   }
 
   private WriteLayoutDecision decide(Placement placement) {
-    return WriteLayoutDecision.decide(targetLayout, bucket.onShortage(), placement);
+    return WriteLayoutDecision.decide(targetLayout, destination.bucket().onShortage(), placement);
   }
 
   private PartialManifest draft(WriteId writeId, ErasureLayout layout) {
@@ -170,7 +187,8 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
     if (avoid.size() > targetLayout.m()) {
       placed = placed.compose(this::probe).transform(_ -> place(avoid, targetLayout));
     }
-    return placed.map(placement -> decide(placement) instanceof WriteLayoutDecision.Write);
+    return placed.map(placement ->
+        decide(placement) instanceof WriteLayoutDecision.Write || destination.canOverflow());
   }
 
   private Future<?> probe(Placement placement) {
@@ -217,7 +235,7 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
             first.hasQuorum()
                 ? Future.succeededFuture(segment)
                 : copy(segment, first.lostOrigins()).compose(_ -> writer().finish(etag, partMd5)))
-        .map(segment -> segment.withStorageClass(bucket.storageClass()));
+        .map(segment -> segment.withStorageClass(destination.bucket().storageClass()));
   }
 
   /// Passes the data of the segment to a new writer.

@@ -96,7 +96,8 @@ public final class ObjectCommitter {
             job.bucket(),
             job.key(),
             result.versionId(),
-            VersionAttributes.fromFooterHeaders(info),
+            VersionAttributes.withStorageClass(
+                VersionAttributes.fromFooterHeaders(info), result.overflowClass()),
             result.segments(),
             condition,
             Duration.ofNanos(env.nanos() - job.startNanos()).toMillis(),

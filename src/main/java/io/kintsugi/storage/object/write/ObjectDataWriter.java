@@ -6,7 +6,6 @@ import io.kintsugi.common.shard.WriteSession;
 import io.kintsugi.common.transfer.UploadReceiver;
 import io.kintsugi.common.transfer.UploadTarget;
 import io.kintsugi.common.transfer.WriteMemory;
-import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.model.checksum.BodyChecksum;
 import io.kintsugi.contract.model.checksum.ObjectChecksum;
 import io.kintsugi.contract.model.shard.Segment;
@@ -33,7 +32,7 @@ public final class ObjectDataWriter implements UploadTarget {
   private final WriteSession.Reservation reservation;
   private final WriteSession session;
   private final WriteId versionId;
-  private final Bucket bucket;
+  private final WriteDestination destination;
   private final WriteMemory memory;
   private final EtagHasher etagHasher;
   private final @Nullable String knownMd5;
@@ -46,8 +45,14 @@ public final class ObjectDataWriter implements UploadTarget {
   private long receivedBytes;
 
   /// The written segments, the ETag, which is a hex MD5, and the checksum of the body.
+  ///
+  /// @param overflowClass the storage class to which the write has overflowed, or null
   public record WriteResult(
-      String versionId, String etag, List<Segment> segments, @Nullable BodyChecksum checksum) {
+      String versionId,
+      String etag,
+      List<Segment> segments,
+      @Nullable BodyChecksum checksum,
+      @Nullable String overflowClass) {
     int degradedSegmentCount() {
       return (int)
           segments.stream()
@@ -62,7 +67,7 @@ public final class ObjectDataWriter implements UploadTarget {
   ObjectDataWriter(
       SegmentWriterContext context,
       WriteJob job,
-      Bucket bucket,
+      WriteDestination destination,
       WriteSession.Reservation reservation,
       WriteMemory memory,
       @Nullable String knownMd5) {
@@ -70,7 +75,7 @@ public final class ObjectDataWriter implements UploadTarget {
     this.memory = memory;
     this.context = context;
     this.job = job;
-    this.bucket = bucket;
+    this.destination = destination;
     this.reservation = reservation;
     session = reservation.session();
     versionId = reservation.writeId();
@@ -90,7 +95,9 @@ public final class ObjectDataWriter implements UploadTarget {
 
   /// Returns the S3 version id that the object will have, or null for a part or a null version.
   public @Nullable String publicId() {
-    return job.isPart() || !"Enabled".equals(bucket.versioning()) ? null : versionId.toString();
+    return job.isPart() || !"Enabled".equals(destination.bucket().versioning())
+        ? null
+        : versionId.toString();
   }
 
   @Override
@@ -133,17 +140,18 @@ public final class ObjectDataWriter implements UploadTarget {
       requireSession();
       long maxBytes = Math.min(context.config().maxSegmentBytes(), suspendOffset - offset);
       long sizeBytes = job.segmentBytes(offset, maxBytes);
-      var redundancy = RedundancyPolicy.of(bucket);
+      var redundancy = RedundancyPolicy.of(destination.bucket());
       var draft = draftManifest(writeId, sizeBytes, redundancy.geometry(sizeBytes));
       if (sizeBytes <= context.config().maxPackedBytes()) {
         // Placed only when it is complete, so that concurrent writes can share origins.
         segment =
             new SmallSegmentWriter(
-                context, draft, bucket, placementHash(), reservation, etagHasher, 0);
+                context, draft, destination, placementHash(), reservation, etagHasher, 0);
         return Future.succeededFuture();
       }
       long seed = redundancy.isPlacedByKey() ? placementHash() : writeId.placementSeed();
-      var striped = new FailoverSegmentWriter(context, draft, bucket, seed, reservation, memory);
+      var striped =
+          new FailoverSegmentWriter(context, draft, destination, seed, reservation, memory);
       segment = striped;
       return striped.open(etagHasher);
     } catch (KintsugiException e) {
@@ -272,7 +280,12 @@ public final class ObjectDataWriter implements UploadTarget {
         .map(finished -> {
           requireSession();
           segments.add(finished);
-          return new WriteResult(versionId.toString(), md5, List.copyOf(segments), checksum);
+          return new WriteResult(
+              versionId.toString(),
+              md5,
+              List.copyOf(segments),
+              checksum,
+              destination.overflowClass());
         });
   }
 

@@ -31,42 +31,56 @@ public final class PackWriteBatcher {
   private final PackPlacementCache placements;
   private final Map<OriginRef, OriginQueue> queues = new HashMap<>();
 
-  /// The number of small writes between their start and their commit.
-  private int activeWrites;
+  private final Map<String, Demand> demandByClass = new HashMap<>();
 
-  /// A decaying peak of `activeWrites`, which predicts the batch size.
-  private int expectedWrites;
+  /// The small writes of one storage class. Those of another go to other origins, so no batch waits
+  /// for them.
+  static final class Demand {
+    /// The number of small writes between their start and their commit.
+    private int activeWrites;
+
+    /// A decaying peak of `activeWrites`, which predicts the batch size.
+    private int expectedWrites;
+
+    void onWriteFinished() {
+      activeWrites--;
+    }
+  }
 
   public PackWriteBatcher(RuntimeEnvironment env, PackPlacementCache placements) {
     this.env = env;
     this.placements = placements;
   }
 
-  void onWriteStarted() {
-    activeWrites++;
-    expectedWrites = Math.max(expectedWrites, activeWrites);
+  Demand onWriteStarted(String storageClass) {
+    var demand = demandOf(storageClass);
+    demand.activeWrites++;
+    demand.expectedWrites = Math.max(demand.expectedWrites, demand.activeWrites);
+    return demand;
   }
 
-  void onWriteFinished() {
-    activeWrites--;
+  private Demand demandOf(String storageClass) {
+    return demandByClass.computeIfAbsent(storageClass, _ -> new Demand());
   }
 
-  void add(PackedShardSender shard) {
+  void add(PackedShardSender shard, String storageClass) {
     var origin = new OriginRef(shard.location().originId(), shard.location().incarnation());
-    queues.computeIfAbsent(origin, OriginQueue::new).add(shard);
+    queues.computeIfAbsent(origin, _ -> new OriginQueue(origin, demandOf(storageClass))).add(shard);
   }
 
   /// The queue for one origin incarnation. Its size is bounded by the memory permits of the writes.
   private final class OriginQueue {
     private final OriginRef origin;
+    private final Demand demand;
     private final ArrayDeque<PackedShardSender> waiting = new ArrayDeque<>();
     private final LingerTimer linger = new LingerTimer(env, this::flush);
     private boolean requestInFlight;
     private long lastLatencyNanos;
     private int lastExtraRecords;
 
-    OriginQueue(OriginRef origin) {
+    OriginQueue(OriginRef origin, Demand demand) {
       this.origin = origin;
+      this.demand = demand;
     }
 
     void add(PackedShardSender shard) {
@@ -82,7 +96,7 @@ public final class PackWriteBatcher {
       if (requestInFlight || waiting.isEmpty()) {
         return;
       }
-      if (waiting.size() >= 5 * Math.min(expectedWrites, MAX_BATCH_RECORDS) / 8) {
+      if (waiting.size() >= 5 * Math.min(demand.expectedWrites, MAX_BATCH_RECORDS) / 8) {
         linger.flushNow();
       } else {
         long nanos = lastLatencyNanos / 2 + lastExtraRecords * LINGER_NANOS_PER_RECORD;
@@ -107,7 +121,9 @@ public final class PackWriteBatcher {
         waiting.remove();
       }
       // Decay the estimate when concurrency drops.
-      expectedWrites = Math.max(activeWrites, expectedWrites - Math.ceilDiv(expectedWrites, 8));
+      demand.expectedWrites =
+          Math.max(
+              demand.activeWrites, demand.expectedWrites - Math.ceilDiv(demand.expectedWrites, 8));
       if (records.isEmpty()) {
         queues.remove(origin, this);
         return;

@@ -33,8 +33,8 @@ import org.jspecify.annotations.Nullable;
 public final class SmallSegmentWriter implements SegmentSink {
   private final SegmentWriterContext context;
   private PartialManifest targetManifest;
-  private final ShardHeader header;
-  private final Bucket bucket;
+  private ShardHeader header;
+  private final WriteDestination destination;
   private final long placementHash;
   private final WriteSession.Reservation reservation;
   private final EtagHasher etagHasher;
@@ -66,9 +66,27 @@ public final class SmallSegmentWriter implements SegmentSink {
       WriteSession.Reservation reservation,
       EtagHasher etagHasher,
       int quorum) {
+    this(
+        context,
+        targetManifest,
+        WriteDestination.of(bucket),
+        placementHash,
+        reservation,
+        etagHasher,
+        quorum);
+  }
+
+  SmallSegmentWriter(
+      SegmentWriterContext context,
+      PartialManifest targetManifest,
+      WriteDestination destination,
+      long placementHash,
+      WriteSession.Reservation reservation,
+      EtagHasher etagHasher,
+      int quorum) {
     this.context = context;
     this.targetManifest = targetManifest;
-    this.bucket = bucket;
+    this.destination = destination;
     this.placementHash = placementHash;
     this.reservation = reservation;
     this.etagHasher = etagHasher;
@@ -114,8 +132,14 @@ public final class SmallSegmentWriter implements SegmentSink {
     var layout = new ErasureLayout(targetManifest.geometry().k(), targetManifest.geometry().m());
     return place()
         .compose(preferred -> {
-          var placement = WriteLayoutDecision.orStalled(layout, bucket.onShortage(), preferred);
-          var write = WriteLayoutDecision.require(layout, bucket.onShortage(), placement);
+          var placement =
+              WriteLayoutDecision.orStalled(layout, destination.bucket().onShortage(), preferred);
+          if (destination.overflowIfRefused(layout, placement)) {
+            adoptLayoutOfClass();
+            return placeAndSend(etag, partMd5);
+          }
+          var write =
+              WriteLayoutDecision.require(layout, destination.bucket().onShortage(), placement);
           boolean retry = encoded != null;
           return encodeOnce(write.layout(), etag, partMd5)
               .compose(replicas ->
@@ -123,6 +147,16 @@ public final class SmallSegmentWriter implements SegmentSink {
                       .compose(plan -> send(replicas, plan)))
               .map(this::toSegment);
         });
+  }
+
+  /// Replicas that are encoded already keep their number, until a restripe changes it.
+  private void adoptLayoutOfClass() {
+    if (encoded == null) {
+      targetManifest =
+          targetManifest.withGeometry(
+              RedundancyPolicy.of(destination.bucket()).geometry(body.length));
+      header = targetManifest.header(0);
+    }
   }
 
   /// A retry defers nothing, because a remote copy may have to make up for a local one.
@@ -135,12 +169,13 @@ public final class SmallSegmentWriter implements SegmentSink {
             RemoteShardPlan.undeferred(draft.geometry(), origins, writeQuorum).awaitRemote())
         : context
             .remoteShards()
-            .plan(bucket.remoteWritePolicy(), draft, origins, writeQuorum, minShards);
+            .plan(destination.bucket().remoteWritePolicy(), draft, origins, writeQuorum, minShards);
   }
 
   private Future<Placement> place() {
     int replicaCount = targetManifest.geometry().n();
     var placements = context.packPlacements();
+    var bucket = destination.bucket();
     return RedundancyPolicy.of(bucket).isPlacedByKey()
         ? placements.selectByKey(bucket, replicaCount, placementHash)
         : placements.select(bucket, replicaCount, recordBytes());
@@ -152,9 +187,10 @@ public final class SmallSegmentWriter implements SegmentSink {
     return place()
         .map(placement ->
             placement.origins().stream()
-                    .filter(origin -> !originIds.contains(origin.originId()))
-                    .count()
-                >= replicaCount);
+                        .filter(origin -> !originIds.contains(origin.originId()))
+                        .count()
+                    >= replicaCount
+                || destination.canOverflow());
   }
 
   private int recordBytes() {
@@ -220,7 +256,7 @@ public final class SmallSegmentWriter implements SegmentSink {
         reservation.addShard(() -> shard.toWrittenShard(writeId));
       }
     }
-    senders.forEach(context.packBatcher()::add);
+    senders.forEach(shard -> context.packBatcher().add(shard, destination.bucket().storageClass()));
     tracker.markAllSent();
     return tracker
         .outcome()
@@ -259,7 +295,7 @@ public final class SmallSegmentWriter implements SegmentSink {
         replicas.shards().shardSha256(),
         replicas.header().fileBytes(),
         sent.locations(),
-        bucket.storageClass());
+        destination.bucket().storageClass());
   }
 
   @Override

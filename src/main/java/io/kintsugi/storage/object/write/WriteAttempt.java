@@ -35,6 +35,7 @@ final class WriteAttempt {
       SegmentWriterContext context,
       WriteSessionManager sessions,
       BucketConfigCache buckets,
+      WriteDestinationFinder destinations,
       TransferMemoryLimiter memoryLimiter,
       WriteQuotaGuard quotas) {}
 
@@ -49,6 +50,7 @@ final class WriteAttempt {
   private final WriteSession.Reservation writeId;
 
   private @Nullable Bucket bucket;
+  private PackWriteBatcher.@Nullable Demand packDemand;
   private QuotaReservations.@Nullable Reservation quotaRoom;
   private @Nullable WriteMemory memory;
   private @Nullable ObjectDataWriter writer;
@@ -66,30 +68,38 @@ final class WriteAttempt {
 
   <A> Future<A> run(Commit<A> commit) {
     CrashPoint.WRITE_STARTED.hit();
-    return findBucket()
+    return services
+        .destinations()
+        .find(job)
+        .map(this::announceSmallWrite)
         .compose(this::reserveQuota)
         .compose(this::transfer)
         .compose(written -> commit(written, commit))
         .onComplete(this::cleanUp);
   }
 
-  private Future<Bucket> findBucket() {
-    return services.buckets().getInClass(job.bucket(), job.assignedClass());
+  private WriteDestination announceSmallWrite(WriteDestination destination) {
+    var context = services.context();
+    if (job.storedBytes() <= context.config().maxPackedBytes()) {
+      packDemand = context.packBatcher().onWriteStarted(destination.bucket().storageClass());
+    }
+    return destination;
   }
 
-  private Future<Bucket> reserveQuota(Bucket found) {
+  private Future<WriteDestination> reserveQuota(WriteDestination destination) {
+    var found = destination.bucket();
     bucket = found;
     return services
         .quotas()
         .reserve(job, found)
         .map(room -> {
           quotaRoom = room;
-          return found;
+          return destination;
         });
   }
 
   /// Reserves memory, selects the origins, and sends the body until a quorum of shards is durable.
-  private Future<ObjectDataWriter.WriteResult> transfer(Bucket target) {
+  private Future<ObjectDataWriter.WriteResult> transfer(WriteDestination target) {
     long bytes = body.memoryBytes() + memoryBytes(job, target);
     memory = new WriteMemory(services.memoryLimiter(), bytes, body.caller());
     var opened =
@@ -109,6 +119,9 @@ final class WriteAttempt {
   /// Once the commit has begun, it alone releases the write id, which must stay reserved while the
   /// outcome is unknown.
   private void cleanUp(AsyncResult<?> outcome) {
+    if (packDemand != null) {
+      packDemand.onWriteFinished();
+    }
     if (submitted == null) {
       try {
         if (writer != null) {
@@ -139,11 +152,20 @@ final class WriteAttempt {
     }
   }
 
-  private static long memoryBytes(WriteJob job, Bucket bucket) {
-    var geometry = RedundancyPolicy.of(bucket).geometry(job.storedBytes());
-    long shardBytes = job.storedBytes() / geometry.k() + OVERHEAD_BYTES;
+  /// Suffices for every class to which the write may overflow.
+  private static long memoryBytes(WriteJob job, WriteDestination destination) {
+
     long cipherBytes = job.dataKey() == null ? 0 : EncryptingStream.memoryBytes(job.sizeBytes());
-    return cipherBytes
-        + geometry.n() * Math.min(shardBytes, (long) BUFFERED_STRIPES * StripeLayout.BLOCK_BYTES);
+    long stripeBytes = 0;
+    for (var bucket : destination.choices()) {
+      stripeBytes = Math.max(stripeBytes, stripeMemoryBytes(job.storedBytes(), bucket));
+    }
+    return cipherBytes + stripeBytes;
+  }
+
+  private static long stripeMemoryBytes(long storedBytes, Bucket bucket) {
+    var geometry = RedundancyPolicy.of(bucket).geometry(storedBytes);
+    long shardBytes = storedBytes / geometry.k() + OVERHEAD_BYTES;
+    return geometry.n() * Math.min(shardBytes, (long) BUFFERED_STRIPES * StripeLayout.BLOCK_BYTES);
   }
 }

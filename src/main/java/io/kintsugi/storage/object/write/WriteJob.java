@@ -30,7 +30,7 @@ public record WriteJob(
   }
 
   /// Returns the storage class that the write or its upload asks for, or null for the bucket's.
-  @Nullable String assignedClass() {
+  public @Nullable String assignedClass() {
     return VersionAttributes.findInFooter(attributes.headers(), VersionAttributes.STORAGE_CLASS);
   }
 

@@ -5,6 +5,7 @@ import io.kintsugi.common.shard.WriteSessionManager;
 import io.kintsugi.common.transfer.QuotaReservations;
 import io.kintsugi.common.transfer.TransferMemoryLimiter;
 import io.kintsugi.common.transfer.WriteMemory;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Part;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.ReferencePart;
@@ -35,7 +36,14 @@ public final class WritePipeline {
       TransferMemoryLimiter memoryLimiter,
       QuotaReservations quotaReservations) {
     var quotas = new WriteQuotaGuard(context, quotaReservations);
-    services = new WriteAttempt.Services(context, sessions, buckets, memoryLimiter, quotas);
+    services =
+        new WriteAttempt.Services(
+            context,
+            sessions,
+            buckets,
+            new WriteDestinationFinder(context.env(), buckets),
+            memoryLimiter,
+            quotas);
     committer = new ObjectCommitter(context.env(), context.config(), sessions);
     databaseSpace = new DatabaseSpaceGuard(context.env());
   }
@@ -99,6 +107,14 @@ public final class WritePipeline {
     return storedBytes <= services.context().config().maxPackedBytes();
   }
 
+  /// Returns the storage class that a write asks for, without regard to overflows.
+  public Future<String> targetClassOf(WriteJob job) {
+    return services
+        .buckets()
+        .getInClass(job.bucket(), job.assignedClass())
+        .map(Bucket::storageClass);
+  }
+
   /// Returns the S3 version id that a new version will have, or null for a null version.
   public Future<@Nullable String> publicIdOf(String bucket, String versionId) {
     return services
@@ -114,16 +130,8 @@ public final class WritePipeline {
   }
 
   private <A> Future<A> write(WriteJob job, Body body, Commit<A> commit) {
-    var result =
-        databaseSpace
-            .ifRoom(services.sessions()::acquire)
-            .compose(
-                session -> new WriteAttempt(services, job, body, session.reserve()).run(commit));
-    var context = services.context();
-    if (isPacked(job.storedBytes())) {
-      context.packBatcher().onWriteStarted();
-      result.onComplete(_ -> context.packBatcher().onWriteFinished());
-    }
-    return result;
+    return databaseSpace
+        .ifRoom(services.sessions()::acquire)
+        .compose(session -> new WriteAttempt(services, job, body, session.reserve()).run(commit));
   }
 }

@@ -113,7 +113,7 @@ public final class PoolManager implements PoolChangeGuard.Placement {
   @Override
   public @Nullable String findStoppedWrites(
       PoolPreview before, PoolPreview after, List<Bucket> buckets) {
-    return WriteStopCheck.findStopped(before, after, buckets);
+    return WriteStopCheck.findStopped(before, after, buckets, registry.storageClasses());
   }
 
   /// Loads the configuration stored in the catalog, which overrides the configuration file.

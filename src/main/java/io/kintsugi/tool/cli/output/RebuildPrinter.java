@@ -21,6 +21,7 @@ public final class RebuildPrinter {
           Map.entry("users", "Users"),
           Map.entry("credentials", "Keys and tokens"),
           Map.entry("origins", "Origins"),
+          Map.entry("storage_classes", "Storage classes"),
           Map.entry("policies", "Policies"),
           Map.entry("alert_rules", "Alert rules"),
           Map.entry("alert_channels", "Alert channels"),

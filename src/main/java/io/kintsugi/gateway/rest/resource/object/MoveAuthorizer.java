@@ -9,6 +9,8 @@ import io.kintsugi.common.authorization.ConditionValues;
 import io.kintsugi.common.authorization.PublicAccessBlock;
 import io.kintsugi.common.authorization.RequestedAction;
 import io.kintsugi.common.authorization.S3Action;
+import io.kintsugi.common.placement.StorageClassCache;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.model.object.EncryptionMode;
 import io.kintsugi.contract.model.object.StoredHeaders;
 import io.kintsugi.contract.model.object.VersionAttributes;
@@ -48,11 +50,13 @@ final class MoveAuthorizer {
   private final RuntimeEnvironment env;
   private final TokenAuthenticator authenticator;
   private final BucketAccessLoader loader;
+  private final StorageClassCache storageClasses;
 
   MoveAuthorizer(RuntimeEnvironment env, TokenAuthenticator authenticator) {
     this.env = env;
     this.authenticator = authenticator;
     loader = new BucketAccessLoader(env, authenticator.proxies());
+    storageClasses = new StorageClassCache(env);
   }
 
   private record StoredConnection(Map<String, String> values, Instant now)
@@ -83,16 +87,19 @@ final class MoveAuthorizer {
           AccessPolicy.requireConfirmed(principal);
           return loader.load(connection, principal, page.id().bucket(), false, true);
         })
-        .compose(loaded -> env.compute(() -> decide(loaded.access(), page)));
+        .compose(loaded ->
+            storageClasses
+                .get()
+                .compose(classes -> env.compute(() -> decide(loaded.access(), page, classes))));
   }
 
-  private static MoveRefusals decide(BucketAccess access, MovePage page) {
+  private static MoveRefusals decide(BucketAccess access, MovePage page, StorageClasses classes) {
     requireScope(access, page.scope());
     access.expectDecisions(MAX_DECISIONS_PER_OBJECT * page.candidates().size());
     var refusals = new HashMap<String, String>();
     for (var candidate : page.candidates()) {
       try {
-        requireObject(access, page.scope(), candidate);
+        requireObject(access, page.scope(), candidate, classes);
       } catch (KintsugiException e) {
         if (!e.is(FailureCode.FORBIDDEN)) {
           throw e;
@@ -124,7 +131,8 @@ final class MoveAuthorizer {
     }
   }
 
-  private static void requireObject(BucketAccess access, MoveScope scope, MoveCandidate object) {
+  private static void requireObject(
+      BucketAccess access, MoveScope scope, MoveCandidate object, StorageClasses classes) {
     var key = object.key();
     var attributes = object.attributes();
     access.requireOn(access.action(S3Action.GET_OBJECT, key, null), attributes);
@@ -132,6 +140,10 @@ final class MoveAuthorizer {
       access.requireOn(access.action(S3Action.GET_OBJECT_TAGGING, key, null), attributes);
     }
     var copy = describeCopy(access, scope, object);
+    var requestedClass = attributes.getOrDefault(VersionAttributes.STORAGE_CLASS, "");
+    if (!requestedClass.isEmpty()) {
+      copy.withValues(ConditionKeys.STORAGE_CLASS, classes.namesOf(requestedClass));
+    }
     var rules = access.rules();
     var acl = rules.aclOf(attributes);
     var owner = rules.ownerOf(attributes);

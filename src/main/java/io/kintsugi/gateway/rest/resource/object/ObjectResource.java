@@ -22,6 +22,7 @@ import io.kintsugi.contract.model.object.ByteRange;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.contract.model.shard.ShardStatus;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.object.ObjectContract.GetObject;
 import io.kintsugi.contract.object.ObjectContract.PutObject;
@@ -41,6 +42,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -105,7 +107,11 @@ public record ObjectResource(RuntimeEnvironment env) {
           var objects =
               page.objects().stream()
                   .map(object ->
-                      toJson(object.key(), object.sizeBytes(), object.etag(), object.created()))
+                      toJson(object.key(), object.sizeBytes(), object.etag(), object.created())
+                          .put(
+                              "storage_class",
+                              Objects.requireNonNullElse(
+                                  object.storageClass(), StorageClass.STANDARD)))
                   .toList();
           return RestResponse.data(
               new JsonObject()

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNullElse;
 import io.kintsugi.common.authorization.S3Action;
 import io.kintsugi.common.encryption.DataKey;
 import io.kintsugi.common.encryption.EncryptionMetadata;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
@@ -23,6 +24,7 @@ import io.kintsugi.contract.model.object.StoredHeaders;
 import io.kintsugi.contract.model.object.TagRules;
 import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -125,6 +127,11 @@ public record ObjectVersionResource(RuntimeEnvironment env) {
             version.key(), version.sizeBytes(), version.etag(), version.created())
         .put("version_id", version.publicId())
         .put("latest", version.latest())
+        .put(
+            "storage_class",
+            version.deleteMarker()
+                ? null
+                : requireNonNullElse(version.storageClass(), StorageClass.STANDARD))
         .put("delete_marker", version.deleteMarker());
   }
 
@@ -144,6 +151,10 @@ public record ObjectVersionResource(RuntimeEnvironment env) {
               ObjectResource.toJson(head.key(), info)
                   .put("version_id", head.publicId())
                   .put("content_type", info.contentType())
+                  .put(
+                      "storage_class",
+                      info.headers()
+                          .getOrDefault(StoredHeaders.STORAGE_CLASS, StorageClass.STANDARD))
                   .put(
                       "encryption",
                       encryption == null ? null : encryption.name().replace('_', '-'));
@@ -215,7 +226,12 @@ public record ObjectVersionResource(RuntimeEnvironment env) {
   private Future<ObjectContract.ObjectStored> copy(
       RestRequest request, HeadObject source, ObjectInfo info, Map<String, String> attributes) {
     var requestId = UUID.randomUUID().toString();
-    var kept = List.of(StoredHeaders.STORAGE_CLASS, StoredHeaders.WEBSITE_REDIRECT);
+    // The name of a defined class is derived from the data, which the copy shares.
+    var kept =
+        StorageClasses.IMMEDIATE_S3_NAMES.contains(
+                info.headers().getOrDefault(StoredHeaders.STORAGE_CLASS, ""))
+            ? List.of(StoredHeaders.STORAGE_CLASS, StoredHeaders.WEBSITE_REDIRECT)
+            : List.of(StoredHeaders.WEBSITE_REDIRECT);
     var copy =
         new ObjectContract.CopyObject(
             source.bucket(),
