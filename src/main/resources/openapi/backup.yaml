@@ -61,7 +61,7 @@ paths:
       summary: Restore one part of a backup
       tags: [backup]
       x-permission: admin
-      x-risks: [wider-access, object-expiry, unreadable-data, writes-stop, lower-protection]
+      x-risks: [wider-access, object-expiry, unreadable-data, writes-stop, lower-protection, weaker-class]
       parameters:
         - name: dry_run
           in: query

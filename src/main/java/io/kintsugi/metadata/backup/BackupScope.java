@@ -67,7 +67,7 @@ record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule>
               Map.of(
                   "origin_secret", new AddMissing(ORIGIN_NOT_REMOVED),
                   "user_quota", new Planned(),
-                  "tree", new Delegated(),
+                  "tree", new Delegated(), "storage_class", new Delegated(),
                   "notification_target", new Delegated(),
                   "health_override", new Delegated())));
 
@@ -80,7 +80,7 @@ record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule>
               new Listing("origin-credentials", "origin_id", "they were replaced or removed since"),
           "catalog.health_override",
               new Listing("health-override", "origin_id", "it has expired or was replaced"),
-          "catalog.tree", new Listing("tree", "name", ONLY_LISTED),
+          "catalog.storage_class", new Listing("storage-class", "name", ONLY_LISTED), "catalog.tree", new Listing("tree", "name", ONLY_LISTED),
           "catalog.notification_target", new Listing("event-target", "name", ONLY_LISTED));
 
   /// How the differences in a table of settings are reported.

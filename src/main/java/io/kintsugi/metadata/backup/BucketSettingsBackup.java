@@ -2,6 +2,10 @@ package io.kintsugi.metadata.backup;
 
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.contract.catalog.LayoutContract.ChangeLayout;
+import io.kintsugi.contract.catalog.LayoutContract;
+import io.kintsugi.contract.model.shard.StorageClass;
+import java.util.Set;
 import io.kintsugi.common.authorization.BucketAcl;
 import io.kintsugi.common.authorization.ObjectOwnership;
 import io.kintsugi.common.authorization.PublicAccessBlock;
@@ -49,7 +53,8 @@ final class BucketSettingsBackup {
            ('quota', nullif(jsonb_strip_nulls(jsonb_build_object(
               'max_bytes', quota_bytes, 'max_objects', quota_objects)), '{}')::text),
            ('soft-delete', soft_delete_seconds::text), ('versioning', versioning), ('class', class),
-           ('placement', (settings || jsonb_build_object('layout', k || '+' || m, 'strategy', strategy))::text)
+           ('storage-class', settings ->> 'storage_class'),
+           ('placement', (settings - 'storage_class' || jsonb_build_object('layout', k || '+' || m, 'strategy', strategy))::text)
          ) v WHERE b.name = o.name
          UNION ALL
          SELECT 'notifications', jsonb_agg(jsonb_build_object(
@@ -163,8 +168,8 @@ final class BucketSettingsBackup {
                 plan);
           } else if (setting.kind().equals("notifications")) {
             notifications.planRules(setting.bucket(), setting.saved(), setting.current());
-          } else if (rows.getBoolean(5) && !setting.kind().equals("soft-delete")) {
-            // Each site has its own placement, notifications and period of soft delete.
+          } else if (rows.getBoolean(5) && !Set.of("soft-delete", "storage-class").contains(setting.kind())) {
+ // Each site has its own placement, storage classes, notifications and period of soft delete.
             plan.keep(setting.toFinding(), RestorePlan.REPLICATED);
           } else {
             planSetting(setting, plan);
@@ -226,6 +231,12 @@ final class BucketSettingsBackup {
       }
       case "class" ->
           update(setting, new UpdateBucket(bucket, null, saved, null, null, null, null), plan);
+      case "storage-class" -> {
+        var change =
+            new ChangeLayout(
+                UpdateBucket.ofStorageClass(bucket, requireNonNullElse(saved, StorageClass.STANDARD)), plan.request().accepted());
+        plan.restoreIndependently(Phase.CONFIGURE, setting.toFinding(), false, bus -> bus.call(LayoutContract.CHANGE_LAYOUT, change));
+      }
       case "versioning" -> {
         if (ENABLED.equals(saved)) {
           update(setting, new UpdateBucket(bucket, null, null, null, null, null, saved), plan);

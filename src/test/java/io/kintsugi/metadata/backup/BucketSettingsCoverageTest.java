@@ -30,7 +30,7 @@ class BucketSettingsCoverageTest {
           "layoutMode",
           "strategy",
           "onShortage",
-          "remoteWrites",
+          "remoteWrites", "storageClass",
           // Whoever controls the primary must not be able to shorten it on the replica.
           "softDelete");
 

@@ -239,6 +239,8 @@ class CatalogRebuildIT {
       if (random.nextInt(4) == 0) {
         segments.add(catalog.segment(session(), 1, 100, 50, layout));
       }
+      // The write ids choose the class, so that the seed's other choices stay as they are.
+      segments.replaceAll(segment -> segment.writeId().endsWith("3") ? segment.withStorageClass("fast") : segment);
       return CatalogFixture.commitRequest(session(), "photos", key(), condition, segments);
     }
 

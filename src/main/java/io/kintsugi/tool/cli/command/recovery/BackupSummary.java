@@ -49,7 +49,8 @@ final class BackupSummary {
       case "catalog.user_quota" -> "Quotas of users";
       case "catalog.notification_target" -> "Event targets";
       case "origins.origin" -> "Settings of origins";
-      case "catalog.tree" -> "Trees";
+      case "catalog.storage_class" -> "Storage classes";
+case "catalog.tree" -> "Trees";
       case "policies.bucket" -> "Settings of buckets";
       case "policies.policy" -> "Policies";
       case SAMPLES -> "Samples of user metrics";
