@@ -115,8 +115,10 @@ final class BackupRepository {
         tables
             .compare(dump, TreeRestore.TABLE)
             .ifPresent(table -> TreeRestore.plan(table, pool.originIds(), plan));
-        tables.compare(dump, StorageClassRestore.TABLE).ifPresent(table -> StorageClassRestore.plan(table, pool.originIds(), plan));
-tables.compare(dump, NotificationRestore.TABLE).ifPresent(notifications::planTargets);
+        tables
+            .compare(dump, StorageClassRestore.TABLE)
+            .ifPresent(table -> StorageClassRestore.plan(table, pool.originIds(), plan));
+        tables.compare(dump, NotificationRestore.TABLE).ifPresent(notifications::planTargets);
       }
       plan.conclude();
       if (!plan.request().dryRun()) {

@@ -65,23 +65,37 @@ record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule>
               CATALOG,
               new Omit(),
               Map.of(
-                  "origin_secret", new AddMissing(ORIGIN_NOT_REMOVED),
-                  "user_quota", new Planned(),
-                  "tree", new Delegated(), "storage_class", new Delegated(),
-                  "notification_target", new Delegated(),
-                  "health_override", new Delegated())));
+                  "origin_secret",
+                  new AddMissing(ORIGIN_NOT_REMOVED),
+                  "user_quota",
+                  new Planned(),
+                  "tree",
+                  new Delegated(),
+                  "storage_class",
+                  new Delegated(),
+                  "notification_target",
+                  new Delegated(),
+                  "health_override",
+                  new Delegated())));
 
   private static final Map<String, Listing> LISTINGS =
       Map.of(
-          "alert.rule", new Listing("alert-rule", "name", ONLY_LISTED),
-          "alert.channel", new Listing("alert-channel", "name", ONLY_LISTED),
-          "alert.silence", new Listing("silence", "id", ONLY_LISTED),
+          "alert.rule",
+          new Listing("alert-rule", "name", ONLY_LISTED),
+          "alert.channel",
+          new Listing("alert-channel", "name", ONLY_LISTED),
+          "alert.silence",
+          new Listing("silence", "id", ONLY_LISTED),
           "catalog.origin_secret",
-              new Listing("origin-credentials", "origin_id", "they were replaced or removed since"),
+          new Listing("origin-credentials", "origin_id", "they were replaced or removed since"),
           "catalog.health_override",
-              new Listing("health-override", "origin_id", "it has expired or was replaced"),
-          "catalog.storage_class", new Listing("storage-class", "name", ONLY_LISTED), "catalog.tree", new Listing("tree", "name", ONLY_LISTED),
-          "catalog.notification_target", new Listing("event-target", "name", ONLY_LISTED));
+          new Listing("health-override", "origin_id", "it has expired or was replaced"),
+          "catalog.storage_class",
+          new Listing("storage-class", "name", ONLY_LISTED),
+          "catalog.tree",
+          new Listing("tree", "name", ONLY_LISTED),
+          "catalog.notification_target",
+          new Listing("event-target", "name", ONLY_LISTED));
 
   /// How the differences in a table of settings are reported.
   ///

@@ -2,10 +2,6 @@ package io.kintsugi.metadata.backup;
 
 import static java.util.Objects.requireNonNullElse;
 
-import io.kintsugi.contract.catalog.LayoutContract.ChangeLayout;
-import io.kintsugi.contract.catalog.LayoutContract;
-import io.kintsugi.contract.model.shard.StorageClass;
-import java.util.Set;
 import io.kintsugi.common.authorization.BucketAcl;
 import io.kintsugi.common.authorization.ObjectOwnership;
 import io.kintsugi.common.authorization.PublicAccessBlock;
@@ -18,9 +14,12 @@ import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.catalog.LayoutContract;
+import io.kintsugi.contract.catalog.LayoutContract.ChangeLayout;
 import io.kintsugi.contract.metadata.BackupContract.BackupPage;
 import io.kintsugi.contract.metadata.BackupDifference.State;
 import io.kintsugi.contract.model.object.ObjectRetention;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.metadata.backup.BackupArchive.SchemaDump;
 import io.kintsugi.metadata.backup.BackupArchive.TableDump;
@@ -30,6 +29,7 @@ import io.vertx.core.json.JsonObject;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Instant;
+import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -168,8 +168,10 @@ final class BucketSettingsBackup {
                 plan);
           } else if (setting.kind().equals("notifications")) {
             notifications.planRules(setting.bucket(), setting.saved(), setting.current());
-          } else if (rows.getBoolean(5) && !Set.of("soft-delete", "storage-class").contains(setting.kind())) {
- // Each site has its own placement, storage classes, notifications and period of soft delete.
+          } else if (rows.getBoolean(5)
+              && !Set.of("soft-delete", "storage-class").contains(setting.kind())) {
+            // Each site has its own placement, storage classes, notifications and period of soft
+            // delete.
             plan.keep(setting.toFinding(), RestorePlan.REPLICATED);
           } else {
             planSetting(setting, plan);
@@ -234,8 +236,14 @@ final class BucketSettingsBackup {
       case "storage-class" -> {
         var change =
             new ChangeLayout(
-                UpdateBucket.ofStorageClass(bucket, requireNonNullElse(saved, StorageClass.STANDARD)), plan.request().accepted());
-        plan.restoreIndependently(Phase.CONFIGURE, setting.toFinding(), false, bus -> bus.call(LayoutContract.CHANGE_LAYOUT, change));
+                UpdateBucket.ofStorageClass(
+                    bucket, requireNonNullElse(saved, StorageClass.STANDARD)),
+                plan.request().accepted());
+        plan.restoreIndependently(
+            Phase.CONFIGURE,
+            setting.toFinding(),
+            false,
+            bus -> bus.call(LayoutContract.CHANGE_LAYOUT, change));
       }
       case "versioning" -> {
         if (ENABLED.equals(saved)) {

@@ -1,22 +1,22 @@
 package io.kintsugi.metadata.backup;
 
+import io.kintsugi.common.placement.StorageClassRules;
 import io.kintsugi.contract.metadata.BackupDifference.State;
+import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.origin.StorageClassContract;
+import io.kintsugi.contract.origin.StorageClassContract.ChangeClass;
+import io.kintsugi.contract.origin.StorageClassContract.ListEdit;
 import io.kintsugi.metadata.backup.RestorePlan.Finding;
 import io.kintsugi.metadata.backup.RestorePlan.Phase;
 import io.kintsugi.metadata.backup.TableComparison.Row;
-import io.kintsugi.contract.origin.StorageClassContract.ListEdit;
-import io.kintsugi.contract.origin.StorageClassContract.ChangeClass;
-import io.kintsugi.contract.origin.StorageClassContract;
-import io.kintsugi.common.placement.StorageClassRules;
-import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.vertx.core.json.JsonObject;
-import org.jspecify.annotations.Nullable;
-import java.util.stream.Collectors;
 import java.util.Comparator;
-import java.util.stream.Stream;
+import java.util.List;
 import java.util.Objects;
 import java.util.Set;
-import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// Plans the return of storage classes. Each change passes the checks of an operator's.
 ///
@@ -35,7 +35,10 @@ final class StorageClassRestore {
             .flatMap(row -> listOf(row.present(), "origins").stream())
             .collect(Collectors.toSet());
     // A class must give up an origin before another can take it.
-    for (var row : rows.stream().sorted(Comparator.comparing(row -> edit(row, "origins").removed().isEmpty())).toList()) {
+    for (var row :
+        rows.stream()
+            .sorted(Comparator.comparing(row -> edit(row, "origins").removed().isEmpty()))
+            .toList()) {
       var saved = row.saved();
       if (saved == null) {
         plan.keep(row.finding(), RestorePlan.NEWER);
@@ -57,11 +60,23 @@ final class StorageClassRestore {
     var origins = edit(row, "origins");
     var s3Names = edit(row, "s3_names");
     var users = new ListEdit(List.of(), edit(row, "users").removed());
-    if (present != null && layout.equals(layoutOf(present)) && Stream.of(origins, s3Names, users).allMatch(ListEdit.NONE::equals)) {
+    if (present != null
+        && layout.equals(layoutOf(present))
+        && Stream.of(origins, s3Names, users).allMatch(ListEdit.NONE::equals)) {
       return;
     }
-    var change = new ChangeClass(row.finding().name(), origins, layout, s3Names, null, null, users, plan.request().accepted());
-    var method = present == null ? StorageClassContract.CREATE_CLASS : StorageClassContract.CHANGE_CLASS;
+    var change =
+        new ChangeClass(
+            row.finding().name(),
+            origins,
+            layout,
+            s3Names,
+            null,
+            null,
+            users,
+            plan.request().accepted());
+    var method =
+        present == null ? StorageClassContract.CREATE_CLASS : StorageClassContract.CHANGE_CLASS;
     plan.restoreIndependently(Phase.PROVIDE, row.finding(), false, bus -> bus.call(method, change));
   }
 
@@ -71,21 +86,37 @@ final class StorageClassRestore {
       return;
     }
     var change =
-        new ChangeClass(row.finding().name(), ListEdit.NONE, null, ListEdit.NONE,
+        new ChangeClass(
+            row.finding().name(),
+            ListEdit.NONE,
+            null,
+            ListEdit.NONE,
             Objects.requireNonNullElse(saved.getString("overflow"), StorageClassRules.NO_OVERFLOW),
-            saved.getInteger("overflow_percent"), ListEdit.NONE, plan.request().accepted());
+            saved.getInteger("overflow_percent"),
+            ListEdit.NONE,
+            plan.request().accepted());
     planChange(change, detail, false, plan);
   }
 
   private static void planAddedUsers(Row row, RestorePlan plan) {
     var added = edit(row, "users").added();
     if (!added.isEmpty()) {
-      var change = new ChangeClass(row.finding().name(), ListEdit.NONE, null, ListEdit.NONE, null, null, ListEdit.adding(added), plan.request().accepted());
+      var change =
+          new ChangeClass(
+              row.finding().name(),
+              ListEdit.NONE,
+              null,
+              ListEdit.NONE,
+              null,
+              null,
+              ListEdit.adding(added),
+              plan.request().accepted());
       planChange(change, "may be used by " + String.join(", ", added), true, plan);
     }
   }
 
-  private static void planChange(ChangeClass change, String detail, boolean widens, RestorePlan plan) {
+  private static void planChange(
+      ChangeClass change, String detail, boolean widens, RestorePlan plan) {
     plan.restoreIndependently(
         Phase.CONFIGURE,
         new Finding("storage-class", change.name(), State.CHANGED, detail),
@@ -109,6 +140,8 @@ final class StorageClassRestore {
   }
 
   private static List<String> listOf(@Nullable JsonObject row, String column) {
-    return row == null ? List.of() : row.getJsonArray(column).stream().map(String::valueOf).toList();
+    return row == null
+        ? List.of()
+        : row.getJsonArray(column).stream().map(String::valueOf).toList();
   }
 }

@@ -2,47 +2,52 @@ package io.kintsugi.e2e.pool;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import software.amazon.awssdk.core.exception.SdkException;
-import java.time.Duration;
-import io.kintsugi.tool.extract.ExtractRun;
+
 import io.kintsugi.core.diagnostics.CrashPoint;
-import io.kintsugi.tool.cli.CliResult;
 import io.kintsugi.e2e.support.NodeDatabase;
+import io.kintsugi.e2e.support.NodeLogs;
 import io.kintsugi.e2e.support.NodeRestClient;
 import io.kintsugi.e2e.support.NodeS3Client;
 import io.kintsugi.e2e.support.RunningNode;
 import io.kintsugi.e2e.support.SimulatedHardware;
-import io.kintsugi.e2e.support.NodeLogs;
-import software.amazon.awssdk.services.s3.model.ObjectAttributes;
-import software.amazon.awssdk.services.s3.model.S3Exception;
-import software.amazon.awssdk.services.s3.model.ObjectVersion;
-import software.amazon.awssdk.services.s3.model.S3Object;
-import software.amazon.awssdk.services.s3.model.CompletedPart;
-import software.amazon.awssdk.services.s3.S3Client;
-import software.amazon.awssdk.core.sync.RequestBody;
-import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
-import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+import io.kintsugi.tool.cli.CliResult;
+import io.kintsugi.tool.extract.ExtractRun;
+import java.io.IOException;
+import java.net.http.HttpClient;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
-import org.junit.jupiter.api.extension.ExtendWith;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Tag;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import java.net.http.HttpClient;
-import java.nio.file.Path;
-import java.nio.file.Files;
-import java.io.IOException;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.jspecify.annotations.Nullable;
-import java.util.stream.Stream;
-import java.util.Objects;
-import java.util.ArrayList;
-import java.util.TreeMap;
-import java.util.Map;
-import java.util.List;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
+import software.amazon.awssdk.core.exception.SdkException;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.CompletedPart;
+import software.amazon.awssdk.services.s3.model.ObjectAttributes;
+import software.amazon.awssdk.services.s3.model.ObjectVersion;
+import software.amazon.awssdk.services.s3.model.S3Exception;
+import software.amazon.awssdk.services.s3.model.S3Object;
 
 /// Writes to the storage classes of a real node, and looks at the files on its origins.
 @ExtendWith({NodeLogs.class, SimulatedHardware.class})
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class StorageClassIT {
   private static final String CLASSES = "/api/v1/storage-classes";
   private static final List<String> FAST = List.of("f1", "f2", "f3");
@@ -50,7 +55,8 @@ class StorageClassIT {
   private static final String TOKEN = "a-token-for-the-storage-classes-test";
   private static final byte[] LARGE = NodeS3Client.randomBytes(1, 400_000);
   private static final byte[] SMALL = NodeS3Client.randomBytes(2, 1_000);
-  private static final AwsBasicCredentials ROOT = AwsBasicCredentials.create("classes", "a-secret-for-classes");
+  private static final AwsBasicCredentials ROOT =
+      AwsBasicCredentials.create("classes", "a-secret-for-classes");
 
   @TempDir private static Path root;
   private static RunningNode node;
@@ -63,7 +69,8 @@ class StorageClassIT {
       Files.createDirectory(disk);
     }
     serve("data");
-    rest.post(CLASSES, json("{'name':'Fast','origins':['f1','f2','f3'],'s3_names':['ONEZONE_IA']}"));
+    rest.post(
+        CLASSES, json("{'name':'Fast','origins':['f1','f2','f3'],'s3_names':['ONEZONE_IA']}"));
   }
 
   @AfterAll
@@ -80,7 +87,11 @@ class StorageClassIT {
     var flags = new ArrayList<>(List.of("serve", "--tls=off", "--listen", "127.0.0.1"));
     disks().forEach(disk -> flags.add(disk.getFileName() + "=" + disk));
     var environment =
-        List.of("env", "KINTSUGI_S3_ACCESS_KEY=" + ROOT.accessKeyId(), "KINTSUGI_S3_SECRET_KEY=" + ROOT.secretAccessKey(), "KINTSUGI_ADMIN_TOKEN=" + TOKEN);
+        List.of(
+            "env",
+            "KINTSUGI_S3_ACCESS_KEY=" + ROOT.accessKeyId(),
+            "KINTSUGI_S3_SECRET_KEY=" + ROOT.secretAccessKey(),
+            "KINTSUGI_ADMIN_TOKEN=" + TOKEN);
     node = RunningNode.start(root.resolve(data), environment, flags.toArray(String[]::new));
     connect();
   }
@@ -94,39 +105,74 @@ class StorageClassIT {
     return text.replace('\'', '"');
   }
 
-  private static void put(S3Client s3, String bucket, String key, byte[] body, @Nullable String storageClass) {
-    s3.putObject(r -> r.bucket(bucket).key(key).storageClass(storageClass), RequestBody.fromBytes(body));
+  private static void put(
+      S3Client s3, String bucket, String key, byte[] body, @Nullable String storageClass) {
+    s3.putObject(
+        r -> r.bucket(bucket).key(key).storageClass(storageClass), RequestBody.fromBytes(body));
   }
 
   private static void copy(String bucket, String from, String to, @Nullable String storageClass) {
-    store.client().copyObject(r -> r.sourceBucket(bucket).sourceKey(from).destinationBucket(bucket).destinationKey(to).storageClass(storageClass));
+    store
+        .client()
+        .copyObject(r ->
+            r.sourceBucket(bucket)
+                .sourceKey(from)
+                .destinationBucket(bucket)
+                .destinationKey(to)
+                .storageClass(storageClass));
   }
 
   /// Uploads one part, which is a copy if there is a source.
-  private static void upload(String bucket, String key, @Nullable String source, @Nullable String storageClass) {
+  private static void upload(
+      String bucket, String key, @Nullable String source, @Nullable String storageClass) {
     var s3 = store.client();
-    var id = s3.createMultipartUpload(r -> r.bucket(bucket).key(key).storageClass(storageClass)).uploadId();
+    var id =
+        s3.createMultipartUpload(r -> r.bucket(bucket).key(key).storageClass(storageClass))
+            .uploadId();
     var etag =
         source == null
-            ? s3.uploadPart(r -> r.bucket(bucket).key(key).uploadId(id).partNumber(1), RequestBody.fromBytes(LARGE)).eTag()
-            : s3.uploadPartCopy(r -> r.sourceBucket(bucket).sourceKey(source).destinationBucket(bucket).destinationKey(key).uploadId(id).partNumber(1)).copyPartResult().eTag();
+            ? s3.uploadPart(
+                    r -> r.bucket(bucket).key(key).uploadId(id).partNumber(1),
+                    RequestBody.fromBytes(LARGE))
+                .eTag()
+            : s3.uploadPartCopy(r ->
+                    r.sourceBucket(bucket)
+                        .sourceKey(source)
+                        .destinationBucket(bucket)
+                        .destinationKey(key)
+                        .uploadId(id)
+                        .partNumber(1))
+                .copyPartResult()
+                .eTag();
     var part = CompletedPart.builder().partNumber(1).eTag(etag).build();
-    s3.completeMultipartUpload(r -> r.bucket(bucket).key(key).uploadId(id).multipartUpload(parts -> parts.parts(part)));
+    s3.completeMultipartUpload(
+        r -> r.bucket(bucket).key(key).uploadId(id).multipartUpload(parts -> parts.parts(part)));
   }
 
   /// Returns the class of each object, after checking that all listings and HEAD agree on it.
   private static Map<String, String> classesIn(String bucket) throws Exception {
     var s3 = store.client();
     var listed = new TreeMap<String, String>();
-    s3.listObjectsV2(r -> r.bucket(bucket)).contents().forEach(object -> listed.put(object.key(), object.storageClassAsString()));
+    s3.listObjectsV2(r -> r.bucket(bucket))
+        .contents()
+        .forEach(object -> listed.put(object.key(), object.storageClassAsString()));
     var classes = List.copyOf(listed.values());
-    assertThat(s3.listObjectsV2(r -> r.bucket(bucket).delimiter("/")).contents()).map(S3Object::storageClassAsString).isEqualTo(classes);
-    assertThat(s3.listObjectVersions(r -> r.bucket(bucket)).versions()).map(ObjectVersion::storageClassAsString).isEqualTo(classes);
-    assertThat(rest.get("/api/v1/buckets/" + bucket + "/objects").findValuesAsText("storage_class")).isEqualTo(classes);
+    assertThat(s3.listObjectsV2(r -> r.bucket(bucket).delimiter("/")).contents())
+        .map(S3Object::storageClassAsString)
+        .isEqualTo(classes);
+    assertThat(s3.listObjectVersions(r -> r.bucket(bucket)).versions())
+        .map(ObjectVersion::storageClassAsString)
+        .isEqualTo(classes);
+    assertThat(rest.get("/api/v1/buckets/" + bucket + "/objects").findValuesAsText("storage_class"))
+        .isEqualTo(classes);
     listed.forEach((key, name) -> {
       var head = s3.headObject(r -> r.bucket(bucket).key(key));
-      assertThat(Objects.requireNonNullElse(head.storageClassAsString(), "STANDARD")).as(key).isEqualTo(name);
-      assertThat(store.get(bucket, key)).as(key).isEqualTo(head.contentLength() == SMALL.length ? SMALL : LARGE);
+      assertThat(Objects.requireNonNullElse(head.storageClassAsString(), "STANDARD"))
+          .as(key)
+          .isEqualTo(name);
+      assertThat(store.get(bucket, key))
+          .as(key)
+          .isEqualTo(head.contentLength() == SMALL.length ? SMALL : LARGE);
     });
     return listed;
   }
@@ -138,7 +184,8 @@ class StorageClassIT {
       for (var directory : directories) {
         var path = root.resolve(origin).resolve(directory);
         try (var files = Files.exists(path) ? Files.walk(path) : Stream.<Path>empty()) {
-          bytes += files.filter(Files::isRegularFile).mapToLong(file -> file.toFile().length()).sum();
+          bytes +=
+              files.filter(Files::isRegularFile).mapToLong(file -> file.toFile().length()).sum();
         }
       }
     }
@@ -151,7 +198,8 @@ class StorageClassIT {
 
   private static void assertRefused(String code, ThrowingCallable request) {
     assertThatThrownBy(request)
-        .isInstanceOfSatisfying(S3Exception.class, e -> assertThat(e.awsErrorDetails().errorCode()).isEqualTo(code));
+        .isInstanceOfSatisfying(
+            S3Exception.class, e -> assertThat(e.awsErrorDetails().errorCode()).isEqualTo(code));
   }
 
   @Test
@@ -168,7 +216,9 @@ class StorageClassIT {
 
     assertThat(classesIn("builds").values()).containsExactly("fast", "fast", "fast", "fast");
     assertThat(dataOn(SLOW)).isEqualTo(slowBytes);
-    assertThat(dataOn(FAST) - fastBytes).as("three objects in 2+1").isGreaterThan(9L * LARGE.length / 2);
+    assertThat(dataOn(FAST) - fastBytes)
+        .as("three objects in 2+1")
+        .isGreaterThan(9L * LARGE.length / 2);
 
     // Each delete waits for the journal, which first compares the classes.
     for (int i = 0; i < 25; i++) {
@@ -177,7 +227,10 @@ class StorageClassIT {
     long slowJournalBytes = bytesOn(SLOW, "journal");
     long fastJournalBytes = bytesOn(FAST, "journal");
     putAndDelete("builds");
-    assertThat(List.of(bytesOn(SLOW, "journal") > slowJournalBytes, bytesOn(FAST, "journal") > fastJournalBytes))
+    assertThat(
+            List.of(
+                bytesOn(SLOW, "journal") > slowJournalBytes,
+                bytesOn(FAST, "journal") > fastJournalBytes))
         .as("only one class takes the journal; here both are equally fast")
         .containsExactlyInAnyOrder(true, false);
   }
@@ -213,8 +266,19 @@ class StorageClassIT {
     var classes = classesIn("photos");
     assertThat(classes).hasSize(12).containsEntry("unmapped", "STANDARD_IA");
     assertThat(classes.keySet().stream().filter(key -> "fast".equals(classes.get(key))))
-        .containsExactlyInAnyOrder("by-name", "by-s3-name", "parts", "shared", "shared-by-name", "shared-parts", "up", "self");
-    assertThat(s3.getObjectAttributes(r -> r.bucket("photos").key("up").objectAttributes(ObjectAttributes.STORAGE_CLASS)).storageClassAsString())
+        .containsExactlyInAnyOrder(
+            "by-name",
+            "by-s3-name",
+            "parts",
+            "shared",
+            "shared-by-name",
+            "shared-parts",
+            "up",
+            "self");
+    assertThat(
+            s3.getObjectAttributes(r ->
+                    r.bucket("photos").key("up").objectAttributes(ObjectAttributes.STORAGE_CLASS))
+                .storageClassAsString())
         .isEqualTo("fast");
   }
 
@@ -223,8 +287,12 @@ class StorageClassIT {
     store.createBucket("team");
     rest.put("/api/v1/buckets/team-fast", json("{'storage_class':'fast'}"));
     rest.post("/api/v1/users", json("{'name':'ann'}"));
-    var key = rest.post("/api/v1/keys", json("{'user':'ann','grants':{'team':'write','team-fast':'write'}}"));
-    var credentials = AwsBasicCredentials.create(key.path("access_key").asText(), key.path("secret_key").asText());
+    var key =
+        rest.post(
+            "/api/v1/keys", json("{'user':'ann','grants':{'team':'write','team-fast':'write'}}"));
+    var credentials =
+        AwsBasicCredentials.create(
+            key.path("access_key").asText(), key.path("secret_key").asText());
     try (var ann = new NodeS3Client(node.s3Url(), StaticCredentialsProvider.create(credentials))) {
       var s3 = ann.client();
       assertRefused("AccessDenied", () -> put(s3, "team", "refused", SMALL, "fast"));
@@ -237,7 +305,8 @@ class StorageClassIT {
       put(s3, "team", "allowed", SMALL, "fast");
       assertThat(classesIn("team")).isEqualTo(Map.of("allowed", "fast", "as-before", "ONEZONE_IA"));
 
-      for (var condition : List.of("'StringEquals':{'%s':'Fast'}", "'StringLike':{'%s':'ONEZONE_*'}")) {
+      for (var condition :
+          List.of("'StringEquals':{'%s':'Fast'}", "'StringLike':{'%s':'ONEZONE_*'}")) {
         var policy =
             "{'Version':'2012-10-17','Statement':[{'Effect':'Deny','Principal':'*','Action':'s3:PutObject','Resource':'arn:aws:s3:::team/*','Condition':{%s}}]}"
                 .formatted(condition.replace("%s", "s3:x-amz-storage-class"));
@@ -263,7 +332,9 @@ class StorageClassIT {
 
       assertThat(classesIn("spill").values()).containsExactly("STANDARD", "STANDARD", "STANDARD");
       assertThat(dataOn(FAST)).isLessThanOrEqualTo(fastBytes);
-      assertThat(query("SELECT v.storage_class FROM version v JOIN bucket b USING (bucket_id) WHERE b.name = 'spill'"))
+      assertThat(
+              query(
+                  "SELECT v.storage_class FROM version v JOIN bucket b USING (bucket_id) WHERE b.name = 'spill'"))
           .containsExactly("STANDARD", "STANDARD", "STANDARD");
     } finally {
       rest.patch(CLASSES + "/fast", json("{'overflow':'none'}"));
@@ -271,7 +342,9 @@ class StorageClassIT {
   }
 
   private static CliResult cli(String command) {
-    var result = CliResult.run(Map.of("KINTSUGI_URL", node.httpUrl(), "KINTSUGI_TOKEN", TOKEN), command.split(" "));
+    var result =
+        CliResult.run(
+            Map.of("KINTSUGI_URL", node.httpUrl(), "KINTSUGI_TOKEN", TOKEN), command.split(" "));
     assertThat(result.code()).as("%s", result).isZero();
     return result;
   }
@@ -280,12 +353,16 @@ class StorageClassIT {
   void backupRestoresClassesAndThoseOfBucketsButUsersOnlyIfAccepted() throws Exception {
     var bucket = "/api/v1/buckets/saved";
     rest.put(bucket, json("{'storage_class':'fast'}"));
-    rest.patch(CLASSES + "/fast", json("{'add_users':['*'],'overflow':'standard','overflow_percent':100}"));
+    rest.patch(
+        CLASSES + "/fast",
+        json("{'add_users':['*'],'overflow':'standard','overflow_percent':100}"));
     var saved = rest.get(CLASSES + "/fast");
     var backup = root.resolve("settings.backup");
     cli("backup create " + backup);
     rest.put(bucket, json("{'storage_class':'standard'}"));
-    rest.patch(CLASSES + "/fast", json("{'remove_users':['*'],'remove_s3_names':['ONEZONE_IA'],'overflow':'none'}"));
+    rest.patch(
+        CLASSES + "/fast",
+        json("{'remove_users':['*'],'remove_s3_names':['ONEZONE_IA'],'overflow':'none'}"));
 
     cli("backup restore --keep-restrictions " + backup);
     assertThat(rest.get(bucket).path("storage_class").asText()).isEqualTo("fast");
@@ -298,6 +375,7 @@ class StorageClassIT {
 
   @Test
   @Tag("long")
+  @Order(Order.DEFAULT + 1)
   void classesSurviveTheLossOfTheNodeInTheMiddleOfAWrite() throws Exception {
     rest.put("/api/v1/buckets/kept", json("{'storage_class':'fast'}"));
     store.put("kept", "by-bucket", SMALL);
@@ -310,16 +388,20 @@ class StorageClassIT {
     store.close();
     assertThat(node.restartWithCrashPoint(CrashPoint.WRITE_DURABLE.externalName())).isTrue();
     connect();
-    assertThatThrownBy(() -> put(store.client(), "lost", "in-footers", LARGE, "fast")).isInstanceOf(SdkException.class);
+    assertThatThrownBy(() -> put(store.client(), "lost", "in-footers", LARGE, "fast"))
+        .isInstanceOf(SdkException.class);
     assertThat(node.awaitExit(Duration.ofMinutes(1))).isTrue();
     stop();
 
     var key = root.resolve("data/cluster.key").toString();
-    var extracted = ExtractRun.of(disks(), root.resolve("out"), Map.of(), "--key-file", key, "--bucket", "lost");
+    var extracted =
+        ExtractRun.of(
+            disks(), root.resolve("out"), Map.of(), "--key-file", key, "--bucket", "lost");
     assertThat(extracted.manifest())
         .as("%s", extracted.result())
         .map(entry -> entry.key() + " " + entry.storageClass())
-        .containsExactlyInAnyOrder("by-header fast", "default STANDARD", "in-footers null", "parts fast");
+        .containsExactlyInAnyOrder(
+            "by-header fast", "default STANDARD", "in-footers null", "parts fast");
     for (var entry : extracted.manifest()) {
       assertThat(extracted.file(entry)).hasBinaryContent(LARGE);
     }
@@ -331,8 +413,13 @@ class StorageClassIT {
     serve("recovered");
 
     assertThat(rest.get(CLASSES)).isEqualTo(classes);
-    assertThat(classesIn("lost")).isEqualTo(Map.of("by-header", "fast", "default", "STANDARD", "in-footers", "fast", "parts", "fast"));
-    assertThat(query("SELECT key FROM version JOIN bucket USING (bucket_id) WHERE name = 'lost' AND storage_class = 'fast'"))
+    assertThat(classesIn("lost"))
+        .isEqualTo(
+            Map.of(
+                "by-header", "fast", "default", "STANDARD", "in-footers", "fast", "parts", "fast"));
+    assertThat(
+            query(
+                "SELECT key FROM version JOIN bucket USING (bucket_id) WHERE name = 'lost' AND storage_class = 'fast'"))
         .containsExactlyInAnyOrder("by-header", "in-footers", "parts");
     store.put("kept", "later", LARGE);
     assertThat(classesIn("kept").values()).containsExactly("fast", "fast");

@@ -30,7 +30,8 @@ class BucketSettingsCoverageTest {
           "layoutMode",
           "strategy",
           "onShortage",
-          "remoteWrites", "storageClass",
+          "remoteWrites",
+          "storageClass",
           // Whoever controls the primary must not be able to shorten it on the replica.
           "softDelete");
 

@@ -240,7 +240,8 @@ class CatalogRebuildIT {
         segments.add(catalog.segment(session(), 1, 100, 50, layout));
       }
       // The write ids choose the class, so that the seed's other choices stay as they are.
-      segments.replaceAll(segment -> segment.writeId().endsWith("3") ? segment.withStorageClass("fast") : segment);
+      segments.replaceAll(
+          segment -> segment.writeId().endsWith("3") ? segment.withStorageClass("fast") : segment);
       return CatalogFixture.commitRequest(session(), "photos", key(), condition, segments);
     }
 

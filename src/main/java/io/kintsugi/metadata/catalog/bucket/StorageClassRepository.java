@@ -6,7 +6,6 @@ import io.kintsugi.contract.catalog.CatalogStorageClassContract.PutStorageClass;
 import io.kintsugi.contract.catalog.CatalogStorageClassContract.RemoveStorageClass;
 import io.kintsugi.contract.catalog.CatalogStorageClassContract.StorageClassList;
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -16,21 +15,16 @@ import io.kintsugi.core.UntrustedText;
 import io.kintsugi.metadata.catalog.changelog.JournaledTables;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.db.Database;
-import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.metadata.catalog.dispatch.FenceMode;
+import io.kintsugi.metadata.catalog.object.StorageClassQuery;
 import io.vertx.core.Future;
-import io.vertx.sqlclient.Row;
-import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
-import java.util.List;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
 /// Stores the definitions of storage classes.
 public final class StorageClassRepository {
-  private static final String LIST = "SELECT * FROM storage_class ORDER BY name";
-
   /// Changes take turns, and wait for the transactions that give a class to a bucket.
   private static final String LOCK = "LOCK TABLE storage_class IN EXCLUSIVE MODE";
 
@@ -64,7 +58,7 @@ public final class StorageClassRepository {
     dispatcher.handle(
         CatalogStorageClassContract.LIST_STORAGE_CLASSES,
         FenceMode.IGNORE_FENCE,
-        _ -> databases.lookups().query(LIST).map(StorageClassRepository::toList));
+        _ -> databases.lookups().query(StorageClassQuery.LIST).map(StorageClassQuery::toList));
     dispatcher.handle(
         CatalogStorageClassContract.PUT_STORAGE_CLASS, FenceMode.JOURNAL_SYNC, classes::put);
     dispatcher.handle(
@@ -73,17 +67,17 @@ public final class StorageClassRepository {
 
   /// Reads the classes within a transaction.
   public static Future<StorageClasses> load(SqlConnection tx) {
-    return Database.run(tx, LIST).map(rows -> new StorageClasses(toList(rows).classes()));
+    return StorageClassQuery.load(tx);
   }
 
   /// Resolves a name, and keeps the classes from changing until the transaction ends. STANDARD
   /// stays as it is, so that it follows whichever class has that name.
   public static Future<String> lockAndResolve(SqlConnection tx, String name) {
-    return Database.run(tx, LIST + " FOR KEY SHARE")
+    return Database.run(tx, StorageClassQuery.LIST + " FOR KEY SHARE")
         .map(rows ->
             StorageClass.normalize(name).equals(StorageClass.STANDARD)
                 ? StorageClass.STANDARD
-                : new StorageClasses(toList(rows).classes()).require(name));
+                : new StorageClasses(StorageClassQuery.toList(rows).classes()).require(name));
   }
 
   private Future<StorageClass> put(PutStorageClass request) {
@@ -162,23 +156,5 @@ public final class StorageClassRepository {
                 .publish(
                     CatalogStorageClassContract.STORAGE_CLASSES_CHANGED,
                     new StorageClassList(after.defined())));
-  }
-
-  private static StorageClassList toList(RowSet<Row> rows) {
-    return new StorageClassList(SqlRows.map(rows, StorageClassRepository::toStorageClass));
-  }
-
-  private static StorageClass toStorageClass(Row row) {
-    var overflow = row.getString("overflow");
-    return new StorageClass(
-        row.getString("name"),
-        List.of(row.getArrayOfStrings("origins")),
-        new ErasureLayout(row.getInteger("k"), row.getInteger("m")),
-        List.of(row.getArrayOfStrings("s3_names")),
-        overflow == null
-            ? null
-            : new StorageClass.Overflow(overflow, row.getInteger("overflow_percent")),
-        List.of(row.getArrayOfStrings("users")),
-        row.getLong("version"));
   }
 }

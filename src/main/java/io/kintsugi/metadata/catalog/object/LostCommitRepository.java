@@ -14,7 +14,6 @@ import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
-import io.kintsugi.metadata.catalog.bucket.StorageClassRepository;
 import io.kintsugi.metadata.catalog.db.AdvisoryLocks;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlRows;
@@ -167,7 +166,7 @@ public final class LostCommitRepository {
                         version.key(),
                         version.startedAt().atOffset(ZoneOffset.UTC))
                     .map(later -> later.size() == 0 && newest.add(version)))
-        .compose(_ -> StorageClassRepository.load(tx))
+        .compose(_ -> StorageClassQuery.load(tx))
         .compose(classes ->
             SequentialFutures.forEach(
                 newest,

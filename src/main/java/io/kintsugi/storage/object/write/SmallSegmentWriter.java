@@ -41,6 +41,10 @@ public final class SmallSegmentWriter implements SegmentSink {
   private final int quorum;
   private final byte[] body;
   private int filledBytes;
+
+  /// Whether the next attempt goes to the overflow class, because this one lacks origins.
+  private boolean overflowDue;
+
   private @Nullable EncodedSegment encoded;
   private @Nullable WriteQuorumTracker quorumTracker;
   private @Nullable KintsugiException failure;
@@ -129,6 +133,10 @@ public final class SmallSegmentWriter implements SegmentSink {
 
   /// Makes one attempt. The data is in memory, so a retry can use different origins.
   private Future<Segment> placeAndSend(@Nullable String etag, @Nullable String partMd5) {
+    if (overflowDue && destination.canOverflow()) {
+      destination.overflow();
+    }
+    overflowDue = false;
     var layout = new ErasureLayout(targetManifest.geometry().k(), targetManifest.geometry().m());
     return place()
         .compose(preferred -> {
@@ -187,10 +195,13 @@ public final class SmallSegmentWriter implements SegmentSink {
     return place()
         .map(placement ->
             placement.origins().stream()
-                        .filter(origin -> !originIds.contains(origin.originId()))
-                        .count()
-                    >= replicaCount
-                || destination.canOverflow());
+                    .filter(origin -> !originIds.contains(origin.originId()))
+                    .count()
+                >= replicaCount)
+        .map(fits -> {
+          overflowDue = !fits && destination.canOverflow();
+          return fits || overflowDue;
+        });
   }
 
   private int recordBytes() {

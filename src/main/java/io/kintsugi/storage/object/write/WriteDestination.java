@@ -36,6 +36,11 @@ final class WriteDestination {
     return position + 1 < choices.size();
   }
 
+  /// Requires [#canOverflow].
+  void overflow() {
+    position++;
+  }
+
   /// Moves on to the next class, if there is one and the placement in this one is refused.
   boolean overflowIfRefused(ErasureLayout layout, Placement placement) {
     boolean overflows =
@@ -43,7 +48,7 @@ final class WriteDestination {
             && WriteLayoutDecision.decide(layout, bucket().onShortage(), placement)
                 instanceof WriteLayoutDecision.Refuse;
     if (overflows) {
-      position++;
+      overflow();
     }
     return overflows;
   }

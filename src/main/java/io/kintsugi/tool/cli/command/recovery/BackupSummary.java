@@ -50,7 +50,7 @@ final class BackupSummary {
       case "catalog.notification_target" -> "Event targets";
       case "origins.origin" -> "Settings of origins";
       case "catalog.storage_class" -> "Storage classes";
-case "catalog.tree" -> "Trees";
+      case "catalog.tree" -> "Trees";
       case "policies.bucket" -> "Settings of buckets";
       case "policies.policy" -> "Policies";
       case SAMPLES -> "Samples of user metrics";
