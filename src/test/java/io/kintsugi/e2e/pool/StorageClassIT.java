@@ -18,6 +18,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -177,23 +178,33 @@ class StorageClassIT {
     return listed;
   }
 
-  /// Returns the size of the files in some directories of the origins.
-  private static long bytesOn(List<String> origins, String... directories) throws IOException {
-    long bytes = 0;
+  private static List<Path> filesOn(List<String> origins, String... directories)
+      throws IOException {
+    var found = new ArrayList<Path>();
     for (var origin : origins) {
       for (var directory : directories) {
         var path = root.resolve(origin).resolve(directory);
         try (var files = Files.exists(path) ? Files.walk(path) : Stream.<Path>empty()) {
-          bytes +=
-              files.filter(Files::isRegularFile).mapToLong(file -> file.toFile().length()).sum();
+          files.filter(Files::isRegularFile).forEach(found::add);
         }
       }
     }
-    return bytes;
+    return found;
   }
 
   private static long dataOn(List<String> origins) throws IOException {
-    return bytesOn(origins, "objects", "packs");
+    return filesOn(origins, "objects", "packs").stream()
+        .mapToLong(file -> file.toFile().length())
+        .sum();
+  }
+
+  /// Hashes the content, because the files have their size before they are filled.
+  private static long journalHashOn(List<String> origins) throws IOException {
+    long hash = 0;
+    for (var file : filesOn(origins, "journal")) {
+      hash += Arrays.hashCode(Files.readAllBytes(file));
+    }
+    return hash;
   }
 
   private static void assertRefused(String code, ThrowingCallable request) {
@@ -224,13 +235,10 @@ class StorageClassIT {
     for (int i = 0; i < 25; i++) {
       putAndDelete("builds");
     }
-    long slowJournalBytes = bytesOn(SLOW, "journal");
-    long fastJournalBytes = bytesOn(FAST, "journal");
+    long slowJournal = journalHashOn(SLOW);
+    long fastJournal = journalHashOn(FAST);
     putAndDelete("builds");
-    assertThat(
-            List.of(
-                bytesOn(SLOW, "journal") > slowJournalBytes,
-                bytesOn(FAST, "journal") > fastJournalBytes))
+    assertThat(List.of(journalHashOn(SLOW) != slowJournal, journalHashOn(FAST) != fastJournal))
         .as("only one class takes the journal; here both are equally fast")
         .containsExactlyInAnyOrder(true, false);
   }
