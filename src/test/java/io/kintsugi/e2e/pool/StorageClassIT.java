@@ -60,8 +60,14 @@ class StorageClassIT {
       AwsBasicCredentials.create("classes", "a-secret-for-classes");
 
   @TempDir private static Path root;
+
+  @SuppressWarnings("NullAway.Init")
   private static RunningNode node;
+
+  @SuppressWarnings("NullAway.Init")
   private static NodeS3Client store;
+
+  @SuppressWarnings("NullAway.Init")
   private static NodeRestClient rest;
 
   @BeforeAll
@@ -70,6 +76,10 @@ class StorageClassIT {
       Files.createDirectory(disk);
     }
     serve("data");
+    createClass();
+  }
+
+  private static void createClass() throws Exception {
     rest.post(
         CLASSES, json("{'name':'Fast','origins':['f1','f2','f3'],'s3_names':['ONEZONE_IA']}"));
   }

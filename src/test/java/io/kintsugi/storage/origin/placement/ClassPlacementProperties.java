@@ -48,7 +48,9 @@ class ClassPlacementProperties {
               .map(origin -> origin.withStorageClass(CLASSES.get(random.nextInt(CLASSES.size()))))
               .toList();
       var name = CLASSES.get(random.nextInt(CLASSES.size()));
-      var strategy = PlacementStrategy.values()[random.nextInt(PlacementStrategy.values().length)];
+      var strategy =
+          List.of(PlacementStrategy.values())
+              .get(random.nextInt(PlacementStrategy.values().length));
       int m = random.nextInt(3);
       var request =
           new PlacementRequest(random.nextInt(1, 7) + m, List.of(), strategy, 1, seed)
