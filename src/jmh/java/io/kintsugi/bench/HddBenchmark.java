@@ -35,7 +35,7 @@ public final class HddBenchmark implements Callable<Integer> {
 
   @Parameters(
       paramLabel = "CELL",
-      description = "Names or glob patterns, such as 'get-64m-*'. Default: all but idle-1m-idle.")
+      description = "Names or glob patterns, such as 'get-64m-*'. Default: all but idle-1m-idle and those of storage classes.")
   private List<String> patterns = new ArrayList<>();
 
   @Option(names = "--only", description = "Run one side: kintsugi, or peer (also called minio).")
@@ -123,7 +123,7 @@ public final class HddBenchmark implements Callable<Integer> {
   private void measure(List<HddCell> group, HddRig.Side side, Path model, HddReport report)
       throws Exception {
     try (var cleanup = new CleanupStack()) {
-      var workloads = new HddWorkloads(new HddRig(side, model, options, cleanup), options);
+      var workloads = new HddWorkloads(new HddRig(side, model, options, group.getFirst().isAllFast(), cleanup), options);
       for (var cell : group) {
         report.add(cell, side.name(), workloads.measure(cell));
       }
@@ -132,7 +132,7 @@ public final class HddBenchmark implements Callable<Integer> {
 
   private boolean isSelected(HddCell cell) {
     return patterns.isEmpty()
-        ? cell.operation() != HddCell.Operation.IDLE
+        ? cell.operation() != HddCell.Operation.IDLE && !cell.usesFastDisks()
         : patterns.stream().anyMatch(cell::matches);
   }
 
@@ -156,7 +156,10 @@ public final class HddBenchmark implements Callable<Integer> {
         problems.add(side.isKintsugi() ? "Cannot find " + side.program() : MinioStore.MISSING);
       }
     }
-    for (var pattern : patterns) {
+    if (cells.stream().anyMatch(HddCell::usesFastDisks) && !sides.stream().allMatch(HddRig.Side::isKintsugi)) {
+problems.add("MinIO has no storage classes; add --only kintsugi.");
+}
+for (var pattern : patterns) {
       if (cells.stream().noneMatch(cell -> cell.matches(pattern))) {
         problems.add("No cell matches " + pattern + "; --help lists them.");
       }

@@ -10,14 +10,19 @@ import java.util.List;
 final class HddRig {
   record Side(String name, String program, boolean isKintsugi) {}
 
-  private final HddOptions options;
+  private static final int FAST_DISKS = 3;
+
+private final HddOptions options;
+private final Path root;
+private final List<Path> fastDisks = new ArrayList<>();
   private final List<EmulatedDisk> disks = new ArrayList<>();
   private final HddServer server;
 
   /// @param model the compiled disk model, whose directory also receives the mount points
-  HddRig(Side side, Path model, HddOptions options, CleanupStack cleanup) throws Exception {
+  /// @param allFast whether the server gets the fast disks instead of the emulated ones
+HddRig(Side side, Path model, HddOptions options, boolean allFast, CleanupStack cleanup) throws Exception {
     this.options = options;
-    var root = Files.createDirectory(model.resolveSibling("rig"));
+    root = Files.createDirectory(model.resolveSibling("rig"));
     cleanup.push(() -> Files.delete(root));
     cleanup.push(() -> BenchCommands.succeeds("umount", "--lazy", root.toString()));
     BenchCommands.run("mount", "-t", "tmpfs", "-o", "mode=755", "none", root.toString());
@@ -35,7 +40,7 @@ final class HddRig {
     var log = logs.resolve(side.name() + ".log");
     server =
         side.isKintsugi()
-            ? new KintsugiHddServer(side.program(), dataDisks(), data, log, options)
+            ? new KintsugiHddServer(side.program(), dataDisks(), allFast ? fastDisks() : dataDisks().stream().map(EmulatedDisk::store).toList(), data, log, options)
             : new MinioHddServer(side.program(), dataDisks(), logs);
     var models = ProcessHandle.current().descendants().toList();
     cleanup.push(server::stopDaemons);
@@ -55,6 +60,16 @@ final class HddRig {
 
   HddServer server() {
     return server;
+  }
+
+  /// Returns directories in memory, each on a file system of its own. They are unmounted with the root.
+  List<Path> fastDisks() throws Exception {
+    while (fastDisks.size() < FAST_DISKS) {
+      var mountPoint = Files.createDirectory(root.resolve("f" + fastDisks.size()));
+      BenchCommands.run("mount", "-t", "tmpfs", "-o", "mode=755", "none", mountPoint.toString());
+      fastDisks.add(Files.createDirectory(mountPoint.resolve("store")));
+    }
+    return fastDisks;
   }
 
   List<EmulatedDisk> dataDisks() {

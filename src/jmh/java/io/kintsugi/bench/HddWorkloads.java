@@ -1,5 +1,6 @@
 package io.kintsugi.bench;
 
+import java.util.stream.Stream;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -31,7 +32,10 @@ final class HddWorkloads {
   private static final int POLLS_PER_SECOND = 30;
   private static final int BACKGROUND_TIMEOUT_SECONDS = 400;
   private static final String DATA = "/" + HddServer.BUCKET;
-  private static final String POLLED_KEY = "/other/polled";
+  private static final String FAST_BUCKET = "quick";
+private static final int FAST_KEYS = 2048;
+private static final int TRANSITION_BYTES = 512 * MIB;
+private static final String POLLED_KEY = "/other/polled";
   private static final Pattern EXTENTS = Pattern.compile("(\\d+) extents? found");
 
   private final HddRig rig;
@@ -48,6 +52,7 @@ final class HddWorkloads {
 
   private boolean warm;
   private boolean deleted;
+private boolean hasFastObjects;
 
   HddWorkloads(HddRig rig, HddOptions options) throws Exception {
     this.rig = rig;
@@ -74,6 +79,9 @@ final class HddWorkloads {
           case REBUILD -> rebuild(cell);
           case GC -> collectGarbage(cell);
           case IDLE -> idle(cell);
+case TRANSITION -> transition(cell);
+case FASTPUT, ALLFASTPUT -> putFast(cell);
+case FASTGET, ALLFASTGET -> getFast(cell);
         };
     rig.disableDelays();
     s3.reset();
@@ -216,6 +224,83 @@ final class HddWorkloads {
     return listShards().entrySet().stream()
         .filter(shard -> storedShards.containsKey(shard.getKey()))
         .mapToDouble(shard -> Math.min(1, shard.getValue().toFile().length() / shardBytes(cell)))
+        .sum();
+  }
+
+  /// Measures from the first object that has moved to the hard disks until nearly the last. An
+  /// operation is one object, of which each hard disk gets one shard, as in a rebuild.
+  private HddResult transition(HddCell cell) throws Exception {
+    var kintsugi = (KintsugiHddServer) server;
+    var bucket = cell.toString();
+    int count = Math.max(16, TRANSITION_BYTES / cell.sizeBytes());
+    createFastBucket(bucket);
+    BenchTasks.repeat(count, options.writers, i -> s3.put("/" + bucket + "/" + i, cell.sizeBytes()));
+    List<String> keys = List.of();
+    if (cell.clients() != HddCell.Clients.IDLE) {
+      keys = storeObjects(cell);
+      dropCaches(cell);
+    }
+    beginMeasurement();
+    HddResult result;
+    try (var clients = new PacedClients()) {
+      startClients(clients, cell, keys);
+      var target = rig.dataDisks().getFirst();
+      double lateBytes = target.counters().writtenBytes() + (0.7 * count * shardBytes(cell));
+      kintsugi.setStorageClass(bucket, "STANDARD");
+      BenchTasks.await("the transition", BACKGROUND_TIMEOUT_SECONDS, () -> kintsugi.countInStandard(bucket) > 0);
+      long before = kintsugi.countInStandard(bucket);
+      var window = rig.openWindow();
+      // Listing disturbs the server, so it starts only towards the end.
+      BenchTasks.poll(options.cellDuration(2.5), () -> target.counters().writtenBytes() > lateBytes && kintsugi.countInStandard(bucket) > 0.95 * count);
+      double moved = kintsugi.countInStandard(bucket) - before;
+      result = result(window.usage(), moved, cell.sizeBytes(), clients.finish(window));
+    }
+    rig.disableDelays();
+    BenchTasks.await("the end of the transition", BACKGROUND_TIMEOUT_SECONDS, () -> kintsugi.countInStandard(bucket) == count);
+    return result;
+  }
+
+  private void createFastBucket(String bucket) throws Exception {
+    var kintsugi = (KintsugiHddServer) server;
+    kintsugi.addFastClass(rig.fastDisks());
+    s3.put("/" + bucket, 0);
+    kintsugi.setStorageClass(bucket, "fast");
+  }
+
+  private HddResult putFast(HddCell cell) throws Exception {
+    return measureFast(cell, "PUT", i -> s3.put("/" + FAST_BUCKET + "/new/" + i, cell.sizeBytes()));
+  }
+
+  private HddResult getFast(HddCell cell) throws Exception {
+    return measureFast(cell, "GET", i -> s3.get("/" + FAST_BUCKET + "/" + (i % FAST_KEYS), cell.sizeBytes()));
+  }
+
+  /// Both kinds of pool get the same warm-up. Seeks that remain are those of the journal and probes.
+  private HddResult measureFast(HddCell cell, String method, BenchTasks.Action<Integer> request) throws Exception {
+    if (!hasFastObjects) {
+      if (cell.isAllFast()) {
+        s3.put("/" + FAST_BUCKET, 0);
+      } else {
+        createFastBucket(FAST_BUCKET);
+      }
+      BenchTasks.repeat(FAST_KEYS, cell.streams(), i -> s3.put("/" + FAST_BUCKET + "/" + i, cell.sizeBytes()));
+      hasFastObjects = true;
+    }
+    int count = 1_000_000;
+    BenchTasks.repeat(count, cell.streams(), options.cellDuration(1), i -> request.accept(count + i));
+    long storedBytes = objectBytesOnHardDisks();
+    var window = beginMeasurement();
+    var latencies = BenchTasks.repeat(count, cell.streams(), options.cellDuration(1), request);
+    var usage = window.usage();
+    return result(usage, latencies.size(), cell.sizeBytes(), Map.of(method, latencies))
+        .withNote("hard disks: %.0f seeks in all, %d new bytes of object data", usage.disks().stream().mapToDouble(EmulatedDisk.Counters::seeks).sum(), objectBytesOnHardDisks() - storedBytes);
+  }
+
+  private long objectBytesOnHardDisks() {
+    return rig.dataDisks().stream()
+        .flatMap(disk -> Stream.of("objects", "packs").map(disk.store()::resolve))
+        .flatMap(EmulatedDisk::listFiles)
+        .mapToLong(file -> file.toFile().length())
         .sum();
   }
 

@@ -1,5 +1,7 @@
 package io.kintsugi.bench;
 
+import java.util.StringJoiner;
+import java.util.regex.Pattern;
 import io.kintsugi.core.format.StoragePaths;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,20 +14,23 @@ import java.util.stream.IntStream;
 /// A Kintsugi node whose origins `d0`, `d1` and so on are emulated disks.
 final class KintsugiHddServer implements HddServer {
   private static final int CHECKS_UNTIL_HEALTHY = 3;
+private static final Pattern IN_STANDARD = Pattern.compile("<StorageClass>STANDARD<");
 
   private final String launcher;
   private final List<EmulatedDisk> disks;
-  private final Path data;
+  private final List<Path> stores;
+private final Path data;
   private final Path log;
   private final HddOptions options;
   private final Map<String, String> settings =
       new HashMap<>(Map.of("KINTSUGI_SHUTDOWN_DELAY", "0s"));
   private BenchNode node;
+private boolean hasFastClass;
 
-  KintsugiHddServer(
-      String launcher, List<EmulatedDisk> disks, Path data, Path log, HddOptions options) {
+  /// @param stores the directories of its first origins
+KintsugiHddServer(String launcher, List<EmulatedDisk> disks, List<Path> stores, Path data, Path log, HddOptions options) {
     this.launcher = launcher;
-    this.disks = disks;
+    this.disks = disks; this.stores = stores;
     this.data = data;
     this.log = log;
     this.options = options;
@@ -34,8 +39,7 @@ final class KintsugiHddServer implements HddServer {
   @Override
   public void start() throws Exception {
     var origins =
-        IntStream.range(0, disks.size())
-            .mapToObj(i -> "d" + i + "=" + disks.get(i).store())
+        IntStream.range(0, stores.size()).mapToObj(i -> "d" + i + "=" + stores.get(i))
             .toList();
     BenchTasks.runWithTimeout(() -> node = BenchNode.serve(launcher, settings, data, origins, log));
     for (var policy : options.policies.entrySet()) {
@@ -43,6 +47,29 @@ final class KintsugiHddServer implements HddServer {
       var body = "{\"" + nameAndField[1] + "\":" + policy.getValue() + "}";
       node.request("PUT", "/admin/policy/" + nameAndField[0], body);
     }
+  }
+
+  /// Adds the directories as the storage class `fast`, with the layout 2+1, unless it exists.
+  void addFastClass(List<Path> directories) throws Exception {
+    if (hasFastClass) {
+      return;
+    }
+    var ids = new StringJoiner("\",\"");
+    for (int i = 0; i < directories.size(); i++) {
+      node.request("POST", "/api/v1/origins", "{\"id\":\"f%d\",\"kind\":\"local\",\"path\":\"%s\"}".formatted(i, directories.get(i)));
+      ids.add("f" + i);
+    }
+    node.request("POST", "/api/v1/storage-classes?accept_risk=weaker-class", "{\"name\":\"fast\",\"origins\":[\"%s\"],\"layout\":{\"k\":2,\"m\":1}}".formatted(ids));
+    hasFastClass = true;
+  }
+
+  void setStorageClass(String bucket, String storageClass) throws Exception {
+    node.request("PUT", "/api/v1/buckets/" + bucket + "?accept_risk=weaker-class", "{\"storage_class\":\"%s\"}".formatted(storageClass));
+  }
+
+  /// Counts among the first 1,000 objects.
+  long countInStandard(String bucket) throws Exception {
+    return IN_STANDARD.matcher(endpoint().call("GET", "/" + bucket, "list-type=2", "")).results().count();
   }
 
   @Override

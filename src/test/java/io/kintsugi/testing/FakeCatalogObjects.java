@@ -793,7 +793,8 @@ public final class FakeCatalogObjects {
         segment.footerSha256(),
         segment.shardSha256(),
         segment.shardBytes(),
-        segment.locations());
+        segment.locations(),
+        segment.storageClass());
   }
 
   /// Returns null unless the segment belongs to a version.

@@ -4,7 +4,9 @@ import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRows;
 import io.kintsugi.contract.catalog.CatalogRestripeContract;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.EnqueueRestripes;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.EnqueueTransitions;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.RestripesEnqueued;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.TransitionsEnqueued;
 import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.contract.origin.CatalogOutageContract;
 import io.kintsugi.contract.origin.CatalogOutageContract.BackfillsEnqueued;
@@ -27,6 +29,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /// The outage, trim and restripe calls of the in-memory catalog.
 public final class FakeCatalogOutages {
@@ -44,6 +47,8 @@ public final class FakeCatalogOutages {
   public final List<String> notNeeded = new CopyOnWriteArrayList<>();
 
   public volatile boolean refusesTrims;
+  public volatile @Nullable EnqueueTransitions transitionRequest;
+  public volatile TransitionsEnqueued transitionResult = TransitionsEnqueued.NONE;
 
   private final InMemoryCatalog catalog;
 
@@ -85,6 +90,12 @@ public final class FakeCatalogOutages {
         CatalogOutageContract.ENQUEUE_TRIMS,
         _ -> Future.succeededFuture(new TrimsEnqueued(0, 0, null)));
     bus.handle(CatalogOutageContract.TRIM_SHARDS, this::trim);
+    bus.handle(
+        CatalogRestripeContract.ENQUEUE_TRANSITIONS,
+        request -> {
+          transitionRequest = request;
+          return Future.succeededFuture(transitionResult);
+        });
     bus.handle(
         CatalogRestripeContract.ENQUEUE_RESTRIPES,
         request -> {

@@ -2,6 +2,7 @@ package io.kintsugi.testing;
 
 import io.kintsugi.contract.model.shard.PackLocation;
 import io.kintsugi.contract.model.shard.ShardStatus;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -76,33 +77,36 @@ public final class InMemoryDisk {
   }
 
   public volatile boolean budgetExhausted;
+  public volatile String storageClass = StorageClass.STANDARD;
+  public volatile long freeBytes = 1L << 39;
 
   public OriginState state() {
     return new OriginState(
-        id,
-        OriginKind.LOCAL,
-        "/" + id,
-        id,
-        100,
-        down ? HealthStatus.UNHEALTHY : HealthStatus.HEALTHY,
-        marker,
-        incarnation,
-        !down && !draining,
-        1L << 40,
-        1L << 39,
-        1_000_000,
-        1,
-        2,
-        0,
-        Instant.EPOCH,
-        null,
-        null,
-        budgetExhausted ? List.of(OriginState.BUDGET_EXHAUSTED) : flags(),
-        null,
-        null,
-        null,
-        null,
-        false);
+            id,
+            OriginKind.LOCAL,
+            "/" + id,
+            id,
+            100,
+            down ? HealthStatus.UNHEALTHY : HealthStatus.HEALTHY,
+            marker,
+            incarnation,
+            !down && !draining,
+            1L << 40,
+            freeBytes,
+            1_000_000,
+            1,
+            2,
+            0,
+            Instant.EPOCH,
+            null,
+            null,
+            budgetExhausted ? List.of(OriginState.BUDGET_EXHAUSTED) : flags(),
+            null,
+            null,
+            null,
+            null,
+            false)
+        .withStorageClass(storageClass);
   }
 
   private List<String> flags() {

@@ -201,6 +201,8 @@ public final class InMemoryOrigins {
             .filter(disk -> !disk.down && !disk.full && disk.marker == MarkerState.OURS)
             .filter(disk -> !draining.contains(disk.id))
             .filter(disk -> !request.avoid().contains(disk.id))
+            .filter(disk ->
+                request.storageClass() == null || disk.storageClass.equals(request.storageClass()))
             .limit(request.count())
             .map(disk -> new OriginRef(disk.id, disk.incarnation))
             .toList();

@@ -5,7 +5,9 @@ import io.kintsugi.common.units.SizeFormat;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.model.bucket.LayoutMode;
 import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.origin.OriginCapacityContract.OriginSpace;
+import io.kintsugi.contract.origin.OriginCapacityContract.PoolSpace;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.Pure;
@@ -26,6 +28,9 @@ import org.jspecify.annotations.Nullable;
 /// Where origins share hardware, a layout also qualifies if it survives more losses of disks or
 /// servers. There, only the operator starts a change that takes more space.
 ///
+/// A bucket's own layout applies in the storage class STANDARD, so only those origins count. The
+/// data of a bucket with another class neither takes their space nor is endangered by that layout.
+///
 /// Not thread-safe, because it caches results.
 @Pure
 public final class LayoutAdvisor {
@@ -45,8 +50,17 @@ public final class LayoutAdvisor {
   private double load;
 
   /// @param outage whether an origin is known to be missing, even if the pool does not list it
-  public LayoutAdvisor(PoolCapacity pool, List<Bucket> buckets, boolean outage) {
-    this.pool = pool;
+  public LayoutAdvisor(PoolCapacity wholePool, List<Bucket> allBuckets, boolean outage) {
+    var space = wholePool.space();
+    var origins =
+        space.origins().stream()
+            .filter(origin -> origin.state().storageClass().equals(StorageClass.STANDARD))
+            .toList();
+    pool =
+        origins.size() == space.origins().size()
+            ? wholePool
+            : new PoolCapacity(new PoolSpace(origins, space.minReplicas()));
+    var buckets = allBuckets.stream().filter(LayoutAdvisor::isStandard).toList();
     poolDefault = pool.defaultLayout();
     complete = !outage && pool.members().stream().allMatch(OriginSpace::inService);
     storedBytes = buckets.stream().mapToDouble(LayoutAdvisor::storedBytes).sum();
@@ -57,7 +71,7 @@ public final class LayoutAdvisor {
   /// room for it, or null.
   public @Nullable ErasureLayout findSafer(Bucket bucket) {
     return candidates(bucket).stream()
-        .filter(layout -> isSafer(bucket.layout(), layout))
+        .filter(layout -> isStandard(bucket) && isSafer(bucket.layout(), layout))
         .findFirst()
         .orElse(null);
   }
@@ -109,7 +123,13 @@ public final class LayoutAdvisor {
 
   /// Counts the space that the bucket will need against the room for other buckets.
   public void assume(Bucket bucket, ErasureLayout layout) {
-    load = loadWith(bucket, layout);
+    if (isStandard(bucket)) {
+      load = loadWith(bucket, layout);
+    }
+  }
+
+  private static boolean isStandard(Bucket bucket) {
+    return bucket.storageClass().equals(StorageClass.STANDARD);
   }
 
   /// Tells the operator why the bucket is less protected than it could be, and what to do. Returns
@@ -231,7 +251,7 @@ public final class LayoutAdvisor {
     var target = PoolCapacity.storedLayout(bucket, layout);
     double bytes = PoolCapacity.dataBytes(bucket);
     double freeBytes = pool.free(target).fullWidthBytes();
-    if (bytes == 0) {
+    if (bytes == 0 || !isStandard(bucket)) {
       return freeBytes > 0;
     }
     double segmentBytes =

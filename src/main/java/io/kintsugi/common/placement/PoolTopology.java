@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -168,7 +169,23 @@ public final class PoolTopology {
         writable,
         availableBytes,
         groupOf(origin.id()),
-        domains.nameOf(origin));
+        domains.nameOf(origin),
+        origin.storageClass());
+  }
+
+  /// Describes a pool in which each storage class has its own placement groups.
+  public static List<CandidateOrigin> toCandidates(
+      List<OriginState> origins,
+      Predicate<OriginState> writable,
+      Function<OriginState, @Nullable Long> availableBytes) {
+    var topologies = new HashMap<String, PoolTopology>();
+    return origins.stream()
+        .map(origin ->
+            topologies
+                .computeIfAbsent(
+                    origin.storageClass(), name -> of(StorageClasses.originsOf(name, origins)))
+                .toCandidate(origin, writable.test(origin), availableBytes.apply(origin)))
+        .toList();
   }
 
   /// Returns the layout of a new bucket on a single node with this many failure domains.

@@ -6,6 +6,7 @@ import io.kintsugi.contract.model.heal.HealMode;
 import io.kintsugi.contract.model.heal.HealOutcome;
 import io.kintsugi.contract.model.heal.HealStatus;
 import io.kintsugi.contract.model.heal.Priority;
+import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.contract.model.shard.ShardStatus;
@@ -220,6 +221,8 @@ public final class CatalogHealContract {
   /// @param versionId the version that owns the segment, which may be a deleted one of another key
   /// @param knownDamage the reported damage; if empty, all shards must be verified first
   /// @param strategy the bucket's placement strategy; null means the pool's
+  /// @param transition null unless the task is a restripe of a segment that is in the wrong storage
+  ///   class
   public record HealTask(
       long taskId,
       int attempt,
@@ -232,11 +235,45 @@ public final class CatalogHealContract {
       Priority priority,
       HealMode mode,
       HealCause cause,
-      @Nullable PlacementStrategy strategy) {
+      @Nullable PlacementStrategy strategy,
+      @Nullable TransitionTarget transition) {
     public HealTask {
       knownDamage = List.copyOf(knownDamage);
     }
+
+    /// Describes a task that keeps the segment in its storage class.
+    public HealTask(
+        long taskId,
+        int attempt,
+        int failures,
+        String bucket,
+        String key,
+        @Nullable String versionId,
+        Segment segment,
+        List<Damage> knownDamage,
+        Priority priority,
+        HealMode mode,
+        HealCause cause,
+        @Nullable PlacementStrategy strategy) {
+      this(
+          taskId,
+          attempt,
+          failures,
+          bucket,
+          key,
+          versionId,
+          segment,
+          knownDamage,
+          priority,
+          mode,
+          cause,
+          strategy,
+          null);
+    }
   }
+
+  /// The storage class in which a segment belongs, and the narrowest layout that it may have there.
+  public record TransitionTarget(String storageClass, ErasureLayout layout) {}
 
   /// Extends a claim. Fails with CONFLICT (`what=claim`) if it was lost.
   public record RenewHeal(long taskId, int attempt, String owner, long leaseMillis) {}

@@ -110,6 +110,7 @@ public final class ObjectContract {
   ///
   /// @param omittedShards how many shards on remote origins are left out of `segment` so that they
   ///   are not read; null means none
+  /// @param transition null to keep the storage class
   public record RestripeSegment(
       String bucket,
       String key,
@@ -117,7 +118,29 @@ public final class ObjectContract {
       Segment segment,
       long taskId,
       int attempt,
-      @Nullable Integer omittedShards) {}
+      @Nullable Integer omittedShards,
+      @Nullable Transition transition) {
+    public RestripeSegment(
+        String bucket,
+        String key,
+        String versionId,
+        Segment segment,
+        long taskId,
+        int attempt,
+        @Nullable Integer omittedShards) {
+      this(bucket, key, versionId, segment, taskId, attempt, omittedShards, null);
+    }
+  }
+
+  /// The move of a segment to another storage class.
+  ///
+  /// @param avoid origins of that class which must get no shard
+  /// @param sourcesVerified whether the present shards were compared with their manifest hashes
+  public record Transition(String storageClass, List<String> avoid, boolean sourcesVerified) {
+    public Transition {
+      avoid = List.copyOf(avoid);
+    }
+  }
 
   public record RestripeResult(Outcome outcome) {
     public enum Outcome {
@@ -125,7 +148,9 @@ public final class ObjectContract {
       /// The segment was deleted concurrently.
       GONE,
       /// The segment is already wide enough.
-      UNNEEDED
+      UNNEEDED,
+      /// The sources must be verified first, because no MD5 in the manifest confirms the data.
+      UNCONFIRMED
     }
   }
 

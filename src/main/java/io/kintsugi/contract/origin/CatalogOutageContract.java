@@ -1,8 +1,10 @@
 package io.kintsugi.contract.origin;
 
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Catalog RPCs for origin outages. An unreachable origin is *down*; after a timeout, or when
@@ -90,15 +92,16 @@ public final class CatalogOutageContract {
       boolean writable,
       @Nullable Long availableBytes,
       @Nullable String group,
-      String failureDomain) {
-    /// Describes an origin that shares no hardware with another.
+      String failureDomain,
+      String storageClass) {
+    /// Describes an origin of the class STANDARD that shares no hardware with another.
     public CandidateOrigin(
         String originId,
         String domain,
         boolean writable,
         @Nullable Long availableBytes,
         @Nullable String group) {
-      this(originId, domain, writable, availableBytes, group, domain);
+      this(originId, domain, writable, availableBytes, group, domain, StorageClass.STANDARD);
     }
   }
 
@@ -108,15 +111,32 @@ public final class CatalogOutageContract {
   /// @param outCount the number of origins that are out and still needed; segments with less parity
   ///   are deferred
   /// @param max the number of segments to scan, 1 to 10,000
+  /// @param outCountsInClass by origin id, replaces `outCount` with the number in that origin's
+  ///   storage class
   public record EnqueueBackfills(
       List<String> outOriginIds,
       int outCount,
       List<CandidateOrigin> candidates,
       @Nullable String after,
-      int max) {
+      int max,
+      Map<String, Integer> outCountsInClass) {
     public EnqueueBackfills {
       outOriginIds = List.copyOf(outOriginIds);
       candidates = List.copyOf(candidates);
+      outCountsInClass = Map.copyOf(outCountsInClass);
+    }
+
+    public EnqueueBackfills(
+        List<String> outOriginIds,
+        int outCount,
+        List<CandidateOrigin> candidates,
+        @Nullable String after,
+        int max) {
+      this(outOriginIds, outCount, candidates, after, max, Map.of());
+    }
+
+    public int outCountInClassOf(String originId) {
+      return outCountsInClass.getOrDefault(originId, outCount);
     }
   }
 

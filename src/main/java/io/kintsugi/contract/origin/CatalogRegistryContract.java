@@ -184,6 +184,12 @@ public final class CatalogRegistryContract {
       return new FindDrainObstacles(sourceOriginIds, candidates, minReplicas, countBytes, newAfter);
     }
 
+    public FindDrainObstacles inClass(String storageClass) {
+      var members =
+          candidates.stream().filter(origin -> origin.storageClass().equals(storageClass)).toList();
+      return new FindDrainObstacles(sourceOriginIds, members, minReplicas, countBytes, after);
+    }
+
     public int writableDomains() {
       return (int)
           candidates.stream()

@@ -134,6 +134,14 @@ public enum CrashPoint {
   HEAL_COMMITTING,
   /// After a heal completion commits, before the response.
   HEAL_COMMITTED,
+  /// Before the assignment of a storage class commits.
+  ASSIGN_COMMITTING,
+  /// The shards of a restripe are written and verified; the swap is not requested.
+  RESTRIPE_VERIFIED,
+  /// Before the swap of a restriped segment commits.
+  SWAP_COMMITTING,
+  /// After the swap of a restriped segment commits, before journaling and the response.
+  SWAP_COMMITTED,
   /// Before the conversion of dead segments to garbage shards commits.
   RETIRE_COMMITTING,
   /// After dead segments become garbage shards, before the response.

@@ -5,6 +5,7 @@ import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.common.placement.OriginRank;
 import io.kintsugi.common.placement.PlacementHash;
 import io.kintsugi.common.placement.PoolTopology;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.common.shard.WriteSession;
 import io.kintsugi.common.shard.WriteSessionManager;
 import io.kintsugi.common.transfer.TransferMemoryLimiter;
@@ -16,17 +17,22 @@ import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogRestripeContract;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SegmentSwapped;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract.ListStorageClasses;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.contract.model.shard.ShardStatus;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.object.ObjectContract.RestripeResult;
 import io.kintsugi.contract.object.ObjectContract.RestripeSegment;
 import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.AcquireBandwidth;
 import io.kintsugi.contract.origin.OriginContract.GroupLimit;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
@@ -35,6 +41,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
+import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.format.ErasureGeometry;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.PartialManifest;
@@ -57,15 +64,18 @@ import io.kintsugi.storage.object.write.WriteLayoutDecision;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Rewrites a segment in its bucket's layout, spread over the nodes, with more replicas in a
-/// Replicated bucket, under a new key generation, or with its digests encrypted.
+/// Rewrites a segment in another storage class or layout, spread over the nodes, with more replicas
+/// in a Replicated bucket, under a new key generation, or with its digests encrypted.
 ///
 /// The new segment has the same data and manifest, but a new layout and write id. It is read back
 /// before the catalog swaps it in. The old segment remains until the GC grace period after the swap
@@ -81,6 +91,9 @@ final class RestripeHandler {
   /// On a busy node the task is tried again later.
   private static final Duration MAX_MEMORY_WAIT = Duration.ofSeconds(2);
 
+  /// Larger amounts are requested in parts, which bounds the wait for each response.
+  private static final long MAX_BANDWIDTH_REQUEST_BYTES = 8 << 20;
+
   private final SegmentWriterContext context;
   private final ObjectReaderFactory readers;
   private final WriteSessionManager sessions;
@@ -92,7 +105,7 @@ final class RestripeHandler {
       ObjectReaderFactory readers,
       WriteSessionManager sessions,
       TransferMemoryLimiter memoryLimiter) {
-    this.context = context.forRepairs();
+    this.context = context.forRepairs().withOwnPackPlacements();
     this.readers = readers.forRepairs();
     this.sessions = sessions;
     this.memoryLimiter = memoryLimiter;
@@ -103,18 +116,13 @@ final class RestripeHandler {
     return readers
         .origins()
         .ensureLoaded()
-        // Cached settings could undo a layout change.
-        .compose(_ ->
-            context
-                .env()
-                .bus()
-                .request(CatalogContract.GET_BUCKET, new GetBucket(request.bucket(), true)))
+        .compose(_ -> findTarget(request))
         .compose(bucket -> {
           var redundancy = RedundancyPolicy.of(bucket);
           var geometry = redundancy.geometry(request.segment().sizeBytes());
           var targetLayout = new ErasureLayout(geometry.k(), geometry.m());
           var writable =
-              readers.origins().all().stream()
+              originsInClassOf(bucket).stream()
                   .filter(OriginRank::acceptsShards)
                   .map(origin -> origin.id())
                   .toList();
@@ -124,11 +132,58 @@ final class RestripeHandler {
           }
           return manifests
               .read(request.segment())
-              .compose(manifest ->
-                  unneeded && !showsDigests(manifest)
-                      ? unneeded()
-                      : selectOrigins(request, redundancy, targetLayout, manifest));
+              .compose(manifest -> {
+                if (isUnverified(request) && findMd5(manifest) == null) {
+                  return unconfirmed();
+                }
+                return unneeded && !showsDigests(manifest)
+                    ? unneeded()
+                    : selectOrigins(request, redundancy, targetLayout, manifest);
+              });
+        })
+        .recover(cause ->
+            isUnverified(request) && KintsugiException.from(cause).is(FailureCode.CORRUPT)
+                ? unconfirmed()
+                : Future.failedFuture(cause));
+  }
+
+  /// Returns the bucket with the class and the layout to write. Cached settings could undo a
+  /// change.
+  private Future<Bucket> findTarget(RestripeSegment request) {
+    var transition = request.transition();
+    var name = transition == null ? request.segment().storageClass() : transition.storageClass();
+    var bus = context.env().bus();
+    var bucket = bus.request(CatalogContract.GET_BUCKET, new GetBucket(request.bucket(), true));
+    if (name.equals(StorageClass.STANDARD)) {
+      return bucket.map(found -> found.inClass(name, found.layout()));
+    }
+    return bus.request(CatalogStorageClassContract.LIST_STORAGE_CLASSES, new ListStorageClasses())
+        .compose(list -> {
+          var storageClass = new StorageClasses(list.classes()).find(name);
+          return storageClass == null
+              ? Future.failedFuture(
+                  KintsugiException.conflict(
+                      "Storage class " + name + " was removed", FailureReason.STORAGE_CLASS))
+              : bucket.map(found -> found.inClass(name, storageClass.layout()));
         });
+  }
+
+  private List<OriginState> originsInClassOf(Bucket bucket) {
+    return StorageClasses.originsOf(bucket.storageClass(), List.copyOf(readers.origins().all()));
+  }
+
+  private static boolean isUnverified(RestripeSegment request) {
+    var transition = request.transition();
+    return transition != null && !transition.sourcesVerified();
+  }
+
+  private static List<String> avoidedOrigins(RestripeSegment request) {
+    var transition = request.transition();
+    return transition == null ? List.of() : transition.avoid();
+  }
+
+  private static Future<RestripeResult> unconfirmed() {
+    return Future.succeededFuture(new RestripeResult(RestripeResult.Outcome.UNCONFIRMED));
   }
 
   private static Future<RestripeResult> unneeded() {
@@ -149,12 +204,13 @@ final class RestripeHandler {
       RestripeSegment request, Bucket bucket, ErasureLayout targetLayout, List<String> candidates) {
     var segment = request.segment();
     var layout = segment.layout();
-    if (WriteId.parse(segment.writeId()).generation()
-        < context.keys().generations().trustedFrom()) {
+    if (request.transition() != null
+        || WriteId.parse(segment.writeId()).generation()
+            < context.keys().generations().trustedFrom()) {
       return false;
     }
     if (bucket.strategy() != PlacementStrategy.REPLICATED) {
-      return layout.equals(targetLayout) && !isConcentrated(segment, candidates);
+      return layout.equals(targetLayout) && !isConcentrated(segment, bucket, candidates);
     }
     int copies = layout.k() == 1 ? segment.locations().size() : layout.shards();
     return targetLayout.shards() <= copies;
@@ -162,9 +218,18 @@ final class RestripeHandler {
 
   /// Returns whether one placement group holds too many shards, as after a single node became a
   /// cluster, or the candidates offer more failure domains than the segment uses.
-  private boolean isConcentrated(Segment segment, List<String> candidates) {
-    var holders = segment.locations().stream().map(ShardLocation::originId).toList();
-    var topology = PoolTopology.of(readers.origins().all());
+  private boolean isConcentrated(Segment segment, Bucket bucket, List<String> candidates) {
+    var outside =
+        readers.origins().all().stream()
+            .filter(origin -> !origin.storageClass().equals(bucket.storageClass()))
+            .map(OriginState::id)
+            .toList();
+    var holders =
+        segment.locations().stream()
+            .map(ShardLocation::originId)
+            .filter(id -> !outside.contains(id))
+            .toList();
+    var topology = PoolTopology.of(originsInClassOf(bucket));
     return topology.isConcentrated(segment.layout().m(), holders)
         || topology.failureDomains().canSpreadWider(holders, candidates);
   }
@@ -182,14 +247,15 @@ final class RestripeHandler {
     var placeRequest =
         new PlacementRequest(
                 targetLayout.shards(),
-                List.of(),
+                avoidedOrigins(request),
                 redundancy.bucket().strategy(),
                 new StripeLayout(
                         new ErasureGeometry(targetLayout.k(), targetLayout.m()),
                         segment.sizeBytes())
                     .shardFileBytes(ESTIMATED_FOOTER_BYTES),
                 spread)
-            .withGroupLimit(GroupLimit.ofNewSegment(targetLayout.m()));
+            .withGroupLimit(GroupLimit.ofNewSegment(targetLayout.m()))
+            .withStorageClass(redundancy.bucket().storageClass());
     return context
         .env()
         .bus()
@@ -198,7 +264,9 @@ final class RestripeHandler {
             switch (WriteLayoutDecision.decide(targetLayout, REFUSE, placement)) {
               case WriteLayoutDecision.Refuse(String reason) ->
                   Future.failedFuture(
-                      KintsugiException.unavailable(reason, FailureReason.TOO_FEW_ORIGINS));
+                      KintsugiException.unavailable(
+                          nameClass(redundancy.bucket(), request) + reason,
+                          FailureReason.TOO_FEW_ORIGINS));
               case WriteLayoutDecision.Write write ->
                   !showsDigests(manifest)
                           && isUnneeded(
@@ -219,10 +287,20 @@ final class RestripeHandler {
             });
   }
 
+  private static String nameClass(Bucket bucket, RestripeSegment request) {
+    return request.transition() == null && bucket.storageClass().equals(StorageClass.STANDARD)
+        ? ""
+        : "Cannot write to storage class " + bucket.storageClass() + ". ";
+  }
+
   /// The swap retires the old segment, so the new one must immediately tolerate as many losses as
-  /// the old one, up to its own parity, even if the normal write quorum is lower.
+  /// the old one, up to its own parity, even if the normal write quorum is lower. A transition is
+  /// in no hurry, and needs every shard.
   private static WriteLayoutDecision.Write raiseQuorum(
       RestripeSegment request, WriteLayoutDecision.Write write) {
+    if (request.transition() != null) {
+      return new WriteLayoutDecision.Write(write.layout(), write.layout().shards());
+    }
     var old = request.segment();
     var durableIndexes =
         old.locations().stream()
@@ -262,11 +340,18 @@ final class RestripeHandler {
   private Future<RestripeResult> rewriteAndSwap(RestripeSegment request, RestripePlan plan) {
     var source = toObjectEntry(request);
     int shards = plan.write().layout().shards();
-    long bufferBytes = (long) shards * BUFFERED_STRIPES * StripeLayout.BLOCK_BYTES;
+    var striping =
+        new StripeLayout(
+            new ErasureGeometry(plan.write().layout().k(), plan.write().layout().m()),
+            request.segment().sizeBytes());
+    long bufferBytes =
+        (long) shards
+            * Math.clamp(striping.stripes(), 1, BUFFERED_STRIPES)
+            * StripeLayout.BLOCK_BYTES;
     long readBytes = ObjectDataReader.memoryBytes(source, request.segment().sizeBytes());
     var memory = new WriteMemory(memoryLimiter, bufferBytes + readBytes, null);
-    return memory
-        .reserve(MAX_MEMORY_WAIT)
+    return awaitBandwidth(request, plan, striping.shardFileBytes(ESTIMATED_FOOTER_BYTES))
+        .compose(_ -> memory.reserve(MAX_MEMORY_WAIT))
         .compose(_ ->
             sessions
                 .acquire()
@@ -275,7 +360,7 @@ final class RestripeHandler {
                   // Starting from a future ensures that a thrown exception also releases the
                   // reservation.
                   return Future.succeededFuture()
-                      .compose(_ -> write(source, plan, reservation))
+                      .compose(_ -> write(request, source, plan, reservation))
                       .compose(segment -> requireImproved(request, plan, segment))
                       .onFailure(_ -> reservation.release())
                       .compose(segment -> swap(request, segment, reservation))
@@ -283,6 +368,29 @@ final class RestripeHandler {
                           sessions.discard(reservation, reservation.takeShardsOutside(List.of())));
                 })
                 .onComplete(_ -> memory.close()));
+  }
+
+  /// Waits until the bandwidth limits of a transition's targets allow one shard each.
+  private Future<?> awaitBandwidth(RestripeSegment request, RestripePlan plan, long shardBytes) {
+    return request.transition() == null
+        ? Future.succeededFuture()
+        : Future.all(
+            plan.origins().stream()
+                .map(origin -> awaitBandwidth(origin.originId(), shardBytes))
+                .toList());
+  }
+
+  /// Never fails: if the origin does not respond, the write reports that.
+  private Future<Void> awaitBandwidth(String originId, long bytes) {
+    long part = Math.min(bytes, MAX_BANDWIDTH_REQUEST_BYTES);
+    return part == 0
+        ? Future.succeededFuture()
+        : context
+            .env()
+            .bus()
+            .request(
+                OriginContract.ACQUIRE_BANDWIDTH.at(originId), new AcquireBandwidth(part, false))
+            .compose(_ -> awaitBandwidth(originId, bytes - part), _ -> Future.succeededFuture());
   }
 
   /// Presents the segment as a single-segment object for the reader.
@@ -308,10 +416,20 @@ final class RestripeHandler {
   }
 
   private Future<Segment> write(
-      ObjectEntry source, RestripePlan plan, WriteSession.Reservation reservation) {
+      RestripeSegment request,
+      ObjectEntry source,
+      RestripePlan plan,
+      WriteSession.Reservation reservation) {
     var etagHasher = new EtagHasher(context.env());
+    avoidedOrigins(request).forEach(context.packPlacements()::avoid);
     return openWriter(plan, reservation, etagHasher)
-        .compose(writer -> transfer(source, plan.manifest(), writer, etagHasher));
+        .compose(writer -> transfer(source, plan.manifest(), writer, etagHasher))
+        .compose(segment ->
+            request.transition() == null ? verifyShards(segment) : verifyTransition(segment))
+        .map(segment -> {
+          CrashPoint.RESTRIPE_VERIFIED.hit();
+          return segment.withStorageClass(plan.bucket().storageClass());
+        });
   }
 
   private Future<SegmentSink> openWriter(
@@ -349,20 +467,24 @@ final class RestripeHandler {
         .compose(_ -> etagHasher.finish())
         .compose(md5 -> verifyMd5(manifest, md5))
         .compose(_ -> writer.finish(manifest.etag(), manifest.partMd5()))
-        .onFailure(cause -> writer.abort(KintsugiException.from(cause)))
-        .compose(this::verifyShards);
+        .onFailure(cause -> writer.abort(KintsugiException.from(cause)));
   }
 
-  /// Compares the data with the manifest's MD5, which covers parts and single-segment objects. That
-  /// of an encrypted object is not the MD5 of the stored bytes.
-  private static Future<Void> verifyMd5(SegmentManifest manifest, String md5) {
+  /// Returns the manifest's MD5 of the stored bytes, which parts and single-segment objects have
+  /// unless they are encrypted.
+  private static @Nullable String findMd5(SegmentManifest manifest) {
     if (EncryptionMetadata.mode(manifest.draft().attributes().headers()) != null) {
-      return Future.succeededFuture();
+      return null;
     }
     var segment = manifest.draft().segment();
     var etag = segment.last() && segment.offset() == 0 ? manifest.etag() : null;
-    var expectedMd5 = manifest.partMd5() == null ? etag : manifest.partMd5();
-    return expectedMd5 == null || expectedMd5.contains("-") || expectedMd5.equals(md5)
+    var md5 = manifest.partMd5() == null ? etag : manifest.partMd5();
+    return md5 == null || md5.contains("-") ? null : md5;
+  }
+
+  private static Future<Void> verifyMd5(SegmentManifest manifest, String md5) {
+    var expectedMd5 = findMd5(manifest);
+    return expectedMd5 == null || expectedMd5.equals(md5)
         ? Future.succeededFuture()
         : Future.failedFuture(
             KintsugiException.of(
@@ -377,8 +499,21 @@ final class RestripeHandler {
     var local = durable.stream().filter(location -> !isRemote(location)).toList();
     var verifications =
         (local.size() >= segment.layout().k() ? local : durable)
-            .stream().map(location -> verifyShard(segment, location)).toList();
+            .stream().map(location -> verifyShard(segment, location, VerifyDepth.DEEP)).toList();
     return Future.all(verifications).map(_ -> segment);
+  }
+
+  /// Reads back the local shards, and as many remote ones as the data needs to survive a loss. Of
+  /// the other remote shards, only the header and the footer are downloaded.
+  private Future<Segment> verifyTransition(Segment segment) {
+    var verifications = new ArrayList<Future<Void>>();
+    for (var location :
+        segment.locations().stream().sorted(Comparator.comparing(this::isRemote)).toList()) {
+      boolean deep = !isRemote(location) || verifications.size() <= segment.layout().k();
+      verifications.add(
+          verifyShard(segment, location, deep ? VerifyDepth.DEEP : VerifyDepth.NORMAL));
+    }
+    return Future.all(verifications).map(segment);
   }
 
   private boolean isRemote(ShardLocation location) {
@@ -386,7 +521,7 @@ final class RestripeHandler {
     return origin != null && origin.remote();
   }
 
-  private Future<Void> verifyShard(Segment segment, ShardLocation location) {
+  private Future<Void> verifyShard(Segment segment, ShardLocation location, VerifyDepth depth) {
     var name = StoragePaths.shardPath(segment.writeId(), location.index(), location.attemptId());
     return context
         .env()
@@ -396,7 +531,7 @@ final class RestripeHandler {
             new VerifyShard(
                 name,
                 location.incarnation(),
-                VerifyDepth.DEEP,
+                depth,
                 location.packed(),
                 isRemote(location),
                 null,
@@ -453,10 +588,11 @@ final class RestripeHandler {
         .addKeyValue("bucket", request.bucket())
         .addKeyValue("object", request.key())
         .log(
-            "Segment restriped writeId={} from={} to={} newWriteId={} swapped={}",
+            "Segment restriped writeId={} from={} to={} storageClass={} newWriteId={} swapped={}",
             request.segment().writeId(),
             request.segment().layout(),
             segment.layout(),
+            segment.storageClass(),
             segment.writeId(),
             swapped.swapped());
     return new RestripeResult(

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.model.bucket.LayoutMode;
+import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.testing.TestPools;
 import io.kintsugi.testing.TopologyFixture;
 import java.util.Arrays;
@@ -141,5 +142,20 @@ class LayoutAdvisorTest {
     assertThat(advisor.warn(automatic)).contains("once the pool has settled", "--layout auto");
     assertThat(advisor.needsAttention(automatic)).isTrue();
     assertThat(advisor.warn(bucket("safe", "1+1", LayoutMode.AUTO, 1))).isNull();
+  }
+
+  @Test
+  void countsOnlyTheOriginsOfStandard() {
+    var pool =
+        TestPools.of(
+            TopologyFixture.nodes(8).stream()
+                .map(origin ->
+                    origin.id().matches("a[1-3]") ? origin : origin.withStorageClass("fast"))
+                .toList());
+    var inFast = bucket("b", "1+0", LayoutMode.AUTO, 10).inClass("fast", new ErasureLayout(1, 0));
+
+    assertThat(next(pool, "1+0", 10)).isEqualTo("2+1");
+    assertThat(advisor(pool, inFast).findAutomatic(inFast)).hasToString("2+1");
+    assertThat(advisor(pool, inFast).warn(inFast)).as("its data has another layout").isNull();
   }
 }

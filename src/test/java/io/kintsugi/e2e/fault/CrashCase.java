@@ -115,7 +115,18 @@ record CrashCase(Workload workload, CrashPoint point, int hit, boolean losesCata
     PURGE,
     RESTORE,
     /// A restore of a deleted bucket.
-    RESTORE_BUCKET;
+    RESTORE_BUCKET,
+    /// A bucket gets another storage class.
+    TRANSITION,
+    TRANSITION_BY_RULE,
+    /// The class is full at first.
+    TRANSITION_TO_FULL,
+    /// The class loses a disk in the crash.
+    TRANSITION_LOSING_DISK;
+
+    boolean isTransition() {
+      return EnumSet.range(TRANSITION, TRANSITION_LOSING_DISK).contains(this);
+    }
 
     boolean usesSoftDelete() {
       return EnumSet.range(RETAIN, RESTORE_BUCKET).contains(this);
@@ -217,7 +228,25 @@ record CrashCase(Workload workload, CrashPoint point, int hit, boolean losesCata
     add(cases, Workload.MOVE, 1, MOVE_PAGE_COMMITTING, MOVE_PAGE_COMMITTED);
     addCatalogLossCases(cases, Workload.MOVE, MOVE_PAGE_COMMITTED);
     addSoftDeleteCases(cases);
+    addTransitionCases(cases);
     return List.copyOf(cases);
+  }
+
+  private static void addTransitionCases(List<CrashCase> cases) {
+    add(
+        cases,
+        Workload.TRANSITION,
+        2,
+        SHARD_DURABLE,
+        CrashPoint.RESTRIPE_VERIFIED,
+        CrashPoint.SWAP_COMMITTING,
+        CrashPoint.SWAP_COMMITTED);
+    addCatalogLossCases(
+        cases, Workload.TRANSITION, CrashPoint.RESTRIPE_VERIFIED, CrashPoint.SWAP_COMMITTED);
+    add(cases, Workload.TRANSITION_BY_RULE, 1, CrashPoint.ASSIGN_COMMITTING);
+    cases.add(new CrashCase(Workload.TRANSITION_BY_RULE, CrashPoint.SWAP_COMMITTED, 3, true));
+    add(cases, Workload.TRANSITION_TO_FULL, 2, CrashPoint.SWAP_COMMITTING);
+    add(cases, Workload.TRANSITION_LOSING_DISK, 4, CrashPoint.SWAP_COMMITTED);
   }
 
   private static void addSoftDeleteCases(List<CrashCase> cases) {

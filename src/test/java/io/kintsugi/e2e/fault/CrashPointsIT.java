@@ -22,6 +22,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Random;
@@ -59,7 +60,11 @@ class CrashPointsIT {
   @Test
   @DisplayName("T5, T6: writes are atomic and durable at every crash point")
   void crashLosesNoAcknowledgedData() throws Exception {
-    var cases = cases();
+    // The origins of a storage class stay in the pool, so those rounds come last.
+    var cases =
+        cases().stream()
+            .sorted(Comparator.comparing(each -> each.workload().isTransition()))
+            .toList();
     assertThat(cases).isNotEmpty();
     System.out.printf("seed %d: %s%n", SEED, cases);
     writeVerticleConfig(false);
@@ -121,6 +126,8 @@ class CrashPointsIT {
     CrashRound load =
         switch (crashCase.workload()) {
           case MOVE -> new MoveCrashWorkload(round, node);
+          case Workload workload when workload.isTransition() ->
+              new TransitionCrashWorkload(workload, round, node);
           case Workload workload when workload.usesSoftDelete() ->
               new SoftDeleteCrashWorkload(crashCase, round, node, () -> awaitGcComplete(node));
           default -> new CrashWorkload(crashCase.workload(), round, expected);
@@ -135,6 +142,7 @@ class CrashPointsIT {
     var crashedAt = Instant.now();
     long unacknowledged = expected.unacknowledgedCount();
     long killed = System.nanoTime();
+    load.damageAfterCrash(data);
     if (crashCase.losesCatalog()) {
       loseCatalog(node);
     }

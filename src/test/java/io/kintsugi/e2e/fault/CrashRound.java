@@ -18,6 +18,9 @@ interface CrashRound {
   /// False if the node crashed during startup, before any request.
   boolean hasStarted();
 
+  /// Injects damage between the crash and the restart.
+  default void damageAfterCrash(Path data) throws Exception {}
+
   /// Finishes the interrupted work on the restarted node.
   void resume(RunningNode node) throws Exception;
 

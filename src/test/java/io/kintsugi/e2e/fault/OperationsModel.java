@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.common.sql.TestPostgres;
 import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.e2e.support.ExpectedCredentials;
 import io.kintsugi.e2e.support.ExpectedObjects;
 import io.kintsugi.e2e.support.ExpectedObjects.Content;
@@ -42,6 +43,9 @@ import software.amazon.awssdk.services.s3.S3Client;
 /// The operations stay within what the store promises to survive: the active origins always suffice
 /// for every layout, and one fault is healed before the next is injected. Otherwise they do not
 /// wait for background work, so drains, heals and re-encoding overlap with later operations.
+///
+/// Further origins form the storage class `cold`. A bucket changes its class just before a disk or
+/// the catalog is lost.
 final class OperationsModel implements AutoCloseable {
   enum Operation {
     ADD_ORIGIN,
@@ -50,6 +54,8 @@ final class OperationsModel implements AutoCloseable {
     MIGRATE_POOL,
     REPLACE_DISK,
     CHANGE_LAYOUT,
+    TRANSITION_BY_RULE,
+    TRANSITION_TO_FULL_CLASS,
     DAMAGE_SHARDS,
     ROTATE_KEY,
     RESTART,
@@ -62,6 +68,12 @@ final class OperationsModel implements AutoCloseable {
   private static final String ORIGINS = "/api/v1/origins";
   private static final String CLUSTER_KEY = "/admin/cluster-key";
   private static final int INITIAL_ORIGINS = 6;
+  private static final String ARCHIVED_BUCKET = "archived";
+  private static final String ACCEPT_WEAKER = "?accept_risk=weaker-class";
+
+  /// One more than the layout of their class needs. Its parity is no lower than any bucket's.
+  private static final List<String> COLD_ORIGINS =
+      List.of("cold-1", "cold-2", "cold-3", "cold-4", "cold-5", "cold-6");
 
   /// Empty, packed, on both sides of the pack limit, and erasure coded.
   private static final List<Integer> SIZES =
@@ -85,16 +97,25 @@ final class OperationsModel implements AutoCloseable {
       """
       SELECT concat_ws(' ', 'buckets', bucket_label(b), write_id, shard_index)
         FROM lost_shard JOIN segment s USING (write_id)
-        JOIN version v ON v.version_id = s.owner_id JOIN bucket b USING (bucket_id)
-       WHERE s.live AND s.m <= b.m
+        JOIN version v ON v.version_id = s.owner_id JOIN bucket b USING (bucket_id),
+             target_layout(v.storage_class, b) w
+       WHERE s.live AND s.m <= least(b.m, w.m)
       """;
 
   /// Small objects are replicated, so only their parity follows the bucket.
   private static final String SEGMENTS_WITH_OTHER_LAYOUT =
       """
-      SELECT v.key || ' ' || s.k || '+' || s.m
-        FROM segment s JOIN version v ON v.version_id = s.owner_id JOIN bucket b USING (bucket_id)
-       WHERE s.live AND (s.m <> b.m OR (s.k <> b.k AND s.size_bytes > 131072))
+      SELECT v.key || ' ' || s.k || '+' || s.m || ' ' || s.storage_class
+        FROM segment s JOIN version v ON v.version_id = s.owner_id JOIN bucket b USING (bucket_id),
+             target_layout(v.storage_class, b) w
+       WHERE s.live AND (s.storage_class <> w.storage_class OR s.m <> w.m
+                         OR (s.k <> w.k AND s.size_bytes > 131072))
+      """;
+
+  private static final String SHARDS_OUTSIDE_CLASS =
+      """
+      SELECT write_id || ' ' || origin_id FROM segment s JOIN location USING (write_id)
+       WHERE live AND (s.storage_class = 'cold') <> (origin_id LIKE 'cold-%')
       """;
 
   private static final String SHARED_BETWEEN_KEYS =
@@ -123,6 +144,7 @@ final class OperationsModel implements AutoCloseable {
     final String name;
     final ExpectedObjects objects;
     ErasureLayout layout = LAYOUTS.getFirst();
+    String storageClass = StorageClass.STANDARD;
 
     BucketModel(String name) {
       this.name = name;
@@ -139,6 +161,7 @@ final class OperationsModel implements AutoCloseable {
   private final List<BucketModel> buckets =
       List.of(new BucketModel("first"), new BucketModel("second"));
   private final List<CopyWorkload> copies;
+  private final ExpectedObjects archived = new ExpectedObjects(ARCHIVED_BUCKET);
   private final ExpectedVersions versions = new ExpectedVersions();
   private final List<ExpectedHistory> retaining;
   private final ExpectedCredentials credentials = new ExpectedCredentials();
@@ -159,6 +182,9 @@ final class OperationsModel implements AutoCloseable {
       active.add("disk-" + i);
       Files.createDirectories(root(active.getLast()));
     }
+    for (var id : COLD_ORIGINS) {
+      Files.createDirectories(root(id));
+    }
     configFile = directory.resolve("kintsugi.toml");
     configureCurrentOrigins();
     node = RunningNode.start(directory.resolve("data"), "--config", configFile.toString());
@@ -174,11 +200,16 @@ final class OperationsModel implements AutoCloseable {
   }
 
   void populate() throws Exception {
+    rest.post(
+        "/api/v1/storage-classes" + ACCEPT_WEAKER,
+        "{\"name\":\"cold\",\"origins\":[\"%s\"],\"layout\":{\"k\":2,\"m\":3}}"
+            .formatted(String.join("\",\"", COLD_ORIGINS)));
     for (var bucket : buckets) {
       changeLayout(bucket, active.size());
     }
     // This layout fits every pool that the operations can produce.
     rest.put("/api/v1/buckets/" + ExpectedVersions.BUCKET, "{\"layout\":{\"k\":2,\"m\":1}}");
+    rest.put("/api/v1/buckets/" + ARCHIVED_BUCKET, "{\"layout\":{\"k\":2,\"m\":1}}");
     try (var store = new NodeS3Client(node.s3Url())) {
       versions.populate(store.client(), random);
       copies.getFirst().populate(store);
@@ -227,6 +258,8 @@ final class OperationsModel implements AutoCloseable {
       case MIGRATE_POOL -> migratePool();
       case REPLACE_DISK -> replaceDisk();
       case CHANGE_LAYOUT -> changeLayout(pick(buckets), active.size());
+      case TRANSITION_BY_RULE -> transitionByRule();
+      case TRANSITION_TO_FULL_CLASS -> transitionToFullClass();
       case DAMAGE_SHARDS -> damageShards();
       case ROTATE_KEY -> rotateKey();
       case RESTART -> {
@@ -336,6 +369,85 @@ final class OperationsModel implements AutoCloseable {
     bucket.layout = layout;
   }
 
+  /// Moves a bucket to the other class.
+  private void changeClass(BucketModel bucket) throws Exception {
+    bucket.storageClass = bucket.storageClass.equals("cold") ? StorageClass.STANDARD : "cold";
+    log("  class " + bucket.name + " " + bucket.storageClass);
+    rest.put(
+        "/api/v1/buckets/" + bucket.name + ACCEPT_WEAKER,
+        "{\"storage_class\":\"%s\",\"confirm_lower_protection\":true}"
+            .formatted(bucket.storageClass));
+  }
+
+  /// Returns once the moves are under way, so that a fault meets them.
+  private void startTransitions() throws Exception {
+    changeClass(pick(buckets));
+    eventually(() ->
+        assertThat(
+                database.query(SEGMENTS_WITH_OTHER_LAYOUT).isEmpty()
+                    || !database.query("SELECT write_id FROM pending_transition").isEmpty())
+            .isTrue());
+  }
+
+  /// Lets a rule move a packed object and a large one. The next rule replaces it, so only the
+  /// assignment keeps them in their class.
+  private void transitionByRule() throws Exception {
+    var prefix = "old-" + archived.size() + "/";
+    try (var store = new NodeS3Client(node.s3Url())) {
+      for (int size : List.of(20_000, SIZES.getLast())) {
+        archived.put(store, prefix + size, new Content(random.nextInt(), List.of(size)));
+      }
+    }
+    rest.put(
+        "/admin/policy/retention/buckets/" + ARCHIVED_BUCKET + ACCEPT_WEAKER,
+        """
+        {"rules": [{"id": "old", "prefix": "%s", "filter": {"larger_than": 1},
+                    "transitions": [{"storage_class": "cold", "at": "2020-01-01T00:00:00Z"}]}]}
+        """
+            .formatted(prefix));
+    rest.post("/admin/policy/retention/sweep", "{}");
+    eventually(() ->
+        assertThat(
+                database.query(
+                    "SELECT key FROM version WHERE storage_class = 'cold' AND key LIKE '"
+                        + prefix
+                        + "%'"))
+            .hasSize(2));
+  }
+
+  /// Large segments must wait, while clients write narrower ones to the origins that have room.
+  private void transitionToFullClass() throws Exception {
+    var bucket = pick(buckets);
+    if (bucket.storageClass.equals("cold")) {
+      changeClass(bucket);
+    }
+    var key = "key-" + bucket.objects.size();
+    try (var store = new NodeS3Client(node.s3Url())) {
+      limitColdOrigins(1);
+      bucket.objects.put(store, key, new Content(random.nextInt(), List.of(SIZES.getLast())));
+      changeClass(bucket);
+      eventually(() ->
+          assertThat(rest.get("/api/v1/tasks").path("tasks"))
+              .anyMatch(task ->
+                  task.path("id").asText().equals("restripe/cold")
+                      && task.path("reason").asText().contains("is full")));
+      assertThat(
+              store
+                  .client()
+                  .headObject(request -> request.bucket(bucket.name).key(key))
+                  .storageClassAsString())
+          .isNull();
+    }
+    writeObjects();
+    limitColdOrigins(0);
+  }
+
+  private void limitColdOrigins(long capacityBytes) throws Exception {
+    for (var id : COLD_ORIGINS.subList(0, 2)) {
+      rest.patch(ORIGINS + "/" + id, "{\"capacity\":%d}".formatted(capacityBytes));
+    }
+  }
+
   private void addOrigin() throws Exception {
     var id = "added-" + ++addedOrigins;
     logDetail("add " + id);
@@ -410,7 +522,8 @@ final class OperationsModel implements AutoCloseable {
 
   private void replaceDisk() throws Exception {
     awaitHealed();
-    var id = pick(active);
+    startTransitions();
+    var id = pick(random.nextBoolean() ? active : COLD_ORIGINS);
     log("  replace " + id);
     discard(root(id));
     Files.createDirectory(root(id));
@@ -520,6 +633,7 @@ final class OperationsModel implements AutoCloseable {
   /// only the current disks.
   private void loseDatabase() throws Exception {
     applyTo(List.of(retaining.getFirst()), ExpectedHistory::deleteBucket);
+    startTransitions();
     stop();
     discard(node.data().resolve("postgres"));
     TestPostgres.installTemplate(node.data());
@@ -534,6 +648,7 @@ final class OperationsModel implements AutoCloseable {
   /// Keeps only the cluster key, the configuration file and the disks.
   private void loseDataDirectory() throws Exception {
     applyTo(List.of(retaining.getLast()), ExpectedHistory::deleteBucket);
+    startTransitions();
     stop();
     var key = Files.createTempFile(directory, "cluster", ".key");
     Files.writeString(key, Files.readString(node.data().resolve("cluster.key")));
@@ -584,10 +699,13 @@ final class OperationsModel implements AutoCloseable {
     try (var store = new NodeS3Client(node.s3Url())) {
       for (var bucket : buckets) {
         assertThat(bucket.objects.findMismatches(store)).as("objects in " + bucket.name).isEmpty();
-        var layout = rest.get("/api/v1/buckets/" + bucket.name).path("layout");
+        var settings = rest.get("/api/v1/buckets/" + bucket.name);
+        assertThat(settings.path("storage_class").asText()).isEqualTo(bucket.storageClass);
+        var layout = settings.path("layout");
         assertThat(new ErasureLayout(layout.path("k").asInt(), layout.path("m").asInt()))
             .isEqualTo(bucket.layout);
       }
+      assertThat(archived.findMismatches(store)).as("archived objects").isEmpty();
       versions.assertMatches(store.client());
       for (var bucket : retaining) {
         bucket.assertMatches(store.client());
@@ -637,12 +755,14 @@ final class OperationsModel implements AutoCloseable {
     return faults;
   }
 
-  /// Asserts that all background work ends, leaving every object intact and in its bucket's layout.
+  /// Asserts that all background work ends, leaving every object intact, in its class and layout.
   void assertConverges() throws Exception {
     try (var store = new NodeS3Client(node.s3Url())) {
       versions.completeUploads(store.client(), random);
     }
     log("await drains, heals and re-encoding");
+    // A replaced disk would take no transitions for five minutes.
+    rest.put("/admin/policy/heal", "{\"rebuild_after\":\"10s\"}");
     for (var id : List.copyOf(draining)) {
       removeWhenDrained(id);
     }
@@ -651,6 +771,16 @@ final class OperationsModel implements AutoCloseable {
         assertThat(database.query(SEGMENTS_WITH_OTHER_LAYOUT))
             .as("segments to re-encode")
             .isEmpty());
+    eventually(() ->
+        assertThat(database.query(SHARDS_OUTSIDE_CLASS))
+            .as("shards outside their class")
+            .isEmpty());
+    try (var store = new NodeS3Client(node.s3Url())) {
+      for (var bucket : buckets) {
+        assertListedIn(store, bucket.name, bucket.storageClass);
+      }
+      assertListedIn(store, ARCHIVED_BUCKET, "cold");
+    }
     rest.awaitFullRedundancy();
     for (var mode : List.of("Quick", "Deep")) {
       // Interrupted heals leave orphans, which are collected after a long grace period.
@@ -661,6 +791,13 @@ final class OperationsModel implements AutoCloseable {
     assertThat(database.query(SHARED_BETWEEN_KEYS)).as("data shared between keys").isNotEmpty();
     assertThat(database.query(LEAKED_SEGMENTS)).as("live segments that nothing uses").isEmpty();
     log("converged");
+  }
+
+  private static void assertListedIn(NodeS3Client store, String bucket, String storageClass) {
+    assertThat(store.client().listObjectsV2(request -> request.bucket(bucket)).contents())
+        .as("objects of " + bucket)
+        .isNotEmpty()
+        .allMatch(object -> object.storageClassAsString().equals(storageClass));
   }
 
   /// Asserts that a purge removes the shard files of all data that no client sees, and no others.
@@ -692,6 +829,7 @@ final class OperationsModel implements AutoCloseable {
     writeObjects();
     stop();
     var disks = new ArrayList<>(active);
+    disks.addAll(COLD_ORIGINS);
     log("extract without " + disks.remove(random.nextInt(disks.size())));
     var target = directory.resolve("extracted");
     var command = new ArrayList<>(List.of("extract", "--versions", "--to", target.toString()));
@@ -706,6 +844,10 @@ final class OperationsModel implements AutoCloseable {
         expected.put(bucket.name + "/" + key + " null true", bucket.objects.contentOf(key));
       }
     }
+    archived
+        .presentKeys()
+        .forEach(key ->
+            expected.put(ARCHIVED_BUCKET + "/" + key + " null true", archived.contentOf(key)));
     for (var version : versions.versions()) {
       boolean latest = versions.latestIds().containsValue(version.id());
       expected.put(
@@ -767,7 +909,7 @@ final class OperationsModel implements AutoCloseable {
   }
 
   private List<String> currentOrigins() {
-    return Stream.concat(active.stream(), draining.stream()).toList();
+    return Stream.of(active, draining, COLD_ORIGINS).flatMap(List::stream).toList();
   }
 
   private Path root(String id) {

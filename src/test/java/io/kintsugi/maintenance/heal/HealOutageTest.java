@@ -12,8 +12,10 @@ import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
 import io.kintsugi.contract.catalog.CatalogHealContract.RemapPriorities;
+import io.kintsugi.contract.catalog.CatalogHealContract.TransitionTarget;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRows;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.TransitionsEnqueued;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.HealPolicy;
 import io.kintsugi.contract.model.heal.HealCause;
 import io.kintsugi.contract.model.heal.HealMode;
@@ -25,8 +27,10 @@ import io.kintsugi.contract.model.shard.ShardStatus;
 import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.object.ObjectContract.RestripeResult;
 import io.kintsugi.contract.object.ObjectContract.RestripeSegment;
+import io.kintsugi.contract.object.ObjectContract.Transition;
 import io.kintsugi.contract.origin.CatalogOutageContract;
 import io.kintsugi.contract.origin.CatalogOutageContract.BackfillsEnqueued;
+import io.kintsugi.contract.origin.CatalogOutageContract.CandidateOrigin;
 import io.kintsugi.contract.origin.CatalogOutageContract.EnqueueBackfills;
 import io.kintsugi.contract.origin.CatalogOutageContract.ListOutages;
 import io.kintsugi.contract.origin.CatalogRegistryContract.Drain;
@@ -82,6 +86,7 @@ class HealOutageTest {
   private final LinkedBlockingQueue<OutageReport> reports = new LinkedBlockingQueue<>();
   private final LinkedBlockingQueue<RestripeSegment> restripeRequests = new LinkedBlockingQueue<>();
   private long lastTaskId = 1_000;
+  private volatile boolean lacksMd5;
 
   private static final class SimulatedHealVerticle extends VerticleBase {
     private @Nullable SimulatedTime time;
@@ -121,7 +126,13 @@ class HealOutageTest {
             ObjectContract.RESTRIPE_SEGMENT,
             request -> {
               restripeRequests.add(request);
-              return Future.succeededFuture(new RestripeResult(RestripeResult.Outcome.RESTRIPED));
+              var transition = request.transition();
+              boolean unconfirmed = lacksMd5 && transition != null && !transition.sourcesVerified();
+              return Future.succeededFuture(
+                  new RestripeResult(
+                      unconfirmed
+                          ? RestripeResult.Outcome.UNCONFIRMED
+                          : RestripeResult.Outcome.RESTRIPED));
             });
     await(services.env().bus().registered());
     await(vertx.deployVerticle(verticle));
@@ -596,5 +607,139 @@ class HealOutageTest {
 
     var expected = new RemapPriorities(Priority.EMERGENCY, Priority.HIGH, Priority.HIGH);
     Awaitility.await().until(() -> services.catalog.remaps.contains(expected));
+  }
+
+  private void putInArchive(String... disks) {
+    for (var id : disks) {
+      services.origins.disk(id).storageClass = "archive";
+    }
+  }
+
+  private List<String> originsOf(StoredSegment stored) {
+    return services.catalog.segment(stored).locations().stream()
+        .map(ShardLocation::originId)
+        .toList();
+  }
+
+  /// Uses the disks `a` to `c`.
+  private StoredSegment storeNarrowSegment() {
+    return services.store(HealFixture.segment(new ErasureLayout(2, 1), SIZE, 1));
+  }
+
+  private void queueTransition(StoredSegment stored) {
+    putInArchive("disk-d", "disk-e", "disk-f", "disk-g", "disk-h");
+    services.catalog.dueTasks.add(
+        new HealTask(
+            ++lastTaskId,
+            1,
+            0,
+            "photos",
+            "key",
+            "version",
+            services.catalog.segment(stored),
+            List.of(),
+            Priority.NORMAL,
+            HealMode.BACKGROUND,
+            HealCause.RESTRIPE,
+            null,
+            new TransitionTarget("archive", new ErasureLayout(2, 1))));
+  }
+
+  @Test
+  void transitionReadsItsSourcesOnceAndSparesOriginsWithoutRoomOrBudget() throws Exception {
+    services.origins.disk("disk-d").freeBytes = (1L << 40) / 25;
+    services.origins.disk("disk-h").budgetExhausted = true;
+    queueTransition(storeNarrowSegment());
+
+    assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.HEALTHY);
+
+    assertThat(restripeRequests)
+        .extracting(RestripeSegment::transition)
+        .containsExactly(new Transition("archive", List.of("disk-d", "disk-h"), false));
+    assertThat(services.origins.verified).noneMatch(check -> check.startsWith("DEEP"));
+  }
+
+  @Test
+  void transitionWithoutMd5HealsAnIncorrectShardFirst() throws Exception {
+    lacksMd5 = true;
+    var stored = storeNarrowSegment();
+    services.origins.disk("disk-b").files.put(stored.name(1), HealFixture.forge(stored, 1));
+    queueTransition(stored);
+
+    assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.HEALED);
+
+    var request = List.copyOf(restripeRequests).getLast();
+    assertThat(request.transition()).isEqualTo(new Transition("archive", List.of(), true));
+    assertThat(request.segment().locations()).doesNotContain(stored.segment().locations().get(1));
+  }
+
+  @Test
+  void transitionToAClassWithoutRoomEndsItsTaskAndWaitsWithTheReason() throws Exception {
+    services.origins.disk("disk-d").freeBytes = (1L << 40) / 25;
+    services.origins.disk("disk-e").down = true;
+    services.origins.disk("disk-h").budgetExhausted = true;
+    services.catalog.outages.transitionResult = new TransitionsEnqueued(0, 0, List.of("archive"));
+    queueTransition(storeNarrowSegment());
+
+    assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.HEALTHY);
+    advance(Duration.ofSeconds(20));
+
+    assertThat(restripeRequests).isEmpty();
+    assertThat(Objects.requireNonNull(services.catalog.outages.transitionRequest).candidates())
+        .filteredOn(
+            origin -> !origin.writable() || Objects.requireNonNull(origin.availableBytes()) < 0)
+        .extracting(CandidateOrigin::originId)
+        .containsExactly("disk-d", "disk-e", "disk-h");
+    assertThat(Objects.requireNonNull(verticle.scheduler).outages().waitingRestripes())
+        .singleElement()
+        .satisfies(task -> {
+          assertThat(task.id()).isEqualTo("restripe/archive");
+          assertThat(task.reason())
+              .contains(
+                  "disk-d is full", "disk-e is down", "disk-h has used up its monthly budget");
+        });
+  }
+
+  @Test
+  void repairLeavesTheClassOnlyIfItHasNoRoomAndTheShardReturns() throws Exception {
+    putInArchive("disk-d", "disk-e", "disk-f", "disk-g");
+    var stored = storeNarrowSegment();
+    for (int index : new int[] {1, 2}) {
+      var disk = services.origins.disk("disk-" + (char) ('a' + index));
+      disk.full = true;
+      disk.files.clear();
+      queueTask(stored, HealCause.SCAN, HealFixture.damages(stored, ShardStatus.MISSING, index));
+      assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.HEALED);
+    }
+    assertThat(originsOf(stored)).containsExactly("disk-a", "disk-h", "disk-d");
+
+    queueTask(stored, HealCause.DRAIN, List.of());
+    assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.RETRY);
+    assertThat(originsOf(stored))
+        .as("an intact shard goes nowhere else")
+        .containsExactly("disk-a", "disk-h", "disk-d");
+
+    services.origins.disk("disk-c").full = false;
+    queueTask(stored, HealCause.DRAIN, List.of());
+    assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.HEALED);
+    assertThat(originsOf(stored)).containsExactly("disk-a", "disk-h", "disk-c");
+  }
+
+  @Test
+  void outageInAnotherClassDoesNotBlockABackfill() throws Exception {
+    putInArchive("disk-e", "disk-f", "disk-g", "disk-h");
+    var stored = storeNarrowSegment();
+    services.origins.disk("disk-c").down = true;
+    services.origins.disk("disk-h").down = true;
+    setRebuildAfter(Duration.ofSeconds(10));
+    advanceUntil("disk-c", "out");
+    var request = Objects.requireNonNull(services.catalog.outages.rebuilds.poll(10, SECONDS));
+    assertThat(request.outCount()).isEqualTo(2);
+    assertThat(request.outCountInClassOf("disk-c")).isEqualTo(1);
+
+    queueTask(stored, HealCause.BACKFILL, HealFixture.damages(stored, ShardStatus.ABSENT, 2));
+
+    assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.HEALED);
+    assertThat(originsOf(stored)).containsExactlyInAnyOrder("disk-a", "disk-b", "disk-c", "disk-d");
   }
 }

@@ -168,7 +168,7 @@ class CatalogTopologyIT {
     for (int i = 0; i < disks.length(); i++) {
       var disk = disks.substring(i, i + 1);
       catalog.hardware.put("o" + i, disk);
-      candidates.add(new CandidateOrigin("o" + i, "o" + i, true, 1L << 30, disk, disk));
+      candidates.add(new CandidateOrigin("o" + i, "o" + i, true, 1L << 30, disk, disk, "STANDARD"));
     }
     return catalog
         .call(

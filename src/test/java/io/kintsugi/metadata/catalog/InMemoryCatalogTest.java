@@ -57,6 +57,7 @@ class InMemoryCatalogTest extends CatalogConformance {
           CatalogOutageContract.ENQUEUE_BACKFILLS,
           CatalogOutageContract.ENQUEUE_TRIMS,
           CatalogOutageContract.FIND_NEEDED_ORIGINS,
+          CatalogRestripeContract.ENQUEUE_TRANSITIONS,
           CatalogRestripeContract.ENQUEUE_RESTRIPES);
 
   private final InMemoryCatalog catalog = new InMemoryCatalog();

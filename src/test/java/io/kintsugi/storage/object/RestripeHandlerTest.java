@@ -7,9 +7,12 @@ import io.kintsugi.contract.model.object.ByteRange;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.contract.model.shard.ShardLocation;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.object.ObjectContract.RestripeResult;
 import io.kintsugi.contract.object.ObjectContract.RestripeSegment;
+import io.kintsugi.contract.object.ObjectContract.Transition;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.format.ShardBlock;
@@ -18,6 +21,7 @@ import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.storage.object.support.DataPathConfig;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
+import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -268,6 +272,106 @@ class RestripeHandlerTest extends ObjectTestBase {
                 .request(ObjectContract.RESTRIPE_SEGMENT, restripeRequest(old))
                 .mapEmpty());
     assertThat(failure.code()).isEqualTo(FailureCode.CORRUPT);
+    assertThat(fixture.catalog.objects.swaps).isEmpty();
+  }
+
+  /// Gives the last four origins to the class `archive`, and leaves three for new objects.
+  private List<String> defineArchive(ErasureLayout layout) {
+    var ids = fixture.origins.subList(3, 7).stream().map(origin -> origin.id).toList();
+    fixture.catalog.storageClasses.put(StorageClass.of("archive", ids, layout));
+    fixture.catalog.objects.layout = new ErasureLayout(2, 1);
+    return ids;
+  }
+
+  private Future<RestripeResult> startTransition(Transition transition) {
+    var old = fixture.segment("k", 0);
+    fixture.catalog.grantClaim(7, old);
+    return fixture
+        .env()
+        .bus()
+        .request(
+            ObjectContract.RESTRIPE_SEGMENT,
+            new RestripeSegment(
+                ObjectFixture.BUCKET, "k", old.writeId(), old, 7, 1, null, transition));
+  }
+
+  private RestripeResult.Outcome moveToArchive(boolean sourcesVerified, String... avoid) {
+    return fixture
+        .call(() -> startTransition(new Transition("archive", List.of(avoid), sourcesVerified)))
+        .outcome();
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 5_000, 900_000})
+  void transitionWritesEveryShardInTheClassAndLaterRestripesStayThere(int size) {
+    var archive = defineArchive(new ErasureLayout(2, 1));
+    var body = ObjectFixture.randomBytes(1, size);
+    fixture.put("k", body);
+    fixture.origin(archive.get(1)).flushMillis = 400;
+
+    assertThat(moveToArchive(false, archive.getFirst()))
+        .isEqualTo(RestripeResult.Outcome.RESTRIPED);
+
+    var moved = fixture.catalog.objects.swaps.getLast().segment();
+    assertThat(moved.storageClass()).isEqualTo("archive");
+    assertThat(moved.locations())
+        .hasSize(size > 131_072 ? 3 : 2)
+        .allMatch(location -> location.durable() && (location.packed() == null) == (size > 131_072))
+        .extracting(ShardLocation::originId)
+        .isSubsetOf(archive.subList(1, 4));
+    assertThat(fixture.get("k").bytes()).isEqualTo(body);
+
+    fixture.catalog.storageClasses.put(
+        StorageClass.of("archive", archive, new ErasureLayout(2, 2)).withVersion(1));
+    fixture.call(() ->
+        fixture
+            .env()
+            .bus()
+            .request(ObjectContract.RESTRIPE_SEGMENT, restripeRequest(fixture.segment("k", 0))));
+
+    var widened = fixture.catalog.objects.swaps.getLast().segment();
+    assertThat(widened.storageClass()).isEqualTo("archive");
+    assertThat(widened.layout().m()).isEqualTo(2);
+    assertThat(widened.locations()).extracting(ShardLocation::originId).isSubsetOf(archive);
+  }
+
+  @Test
+  void transitionNeedsVerifiedSourcesUnlessTheMd5ConfirmsThem() {
+    defineArchive(new ErasureLayout(2, 2));
+    var body = ObjectFixture.randomBytes(1, 900_000);
+    fixture.put("k", body);
+    forge(fixture.segment("k", 0), 0);
+    assertThat(moveToArchive(false)).isEqualTo(RestripeResult.Outcome.UNCONFIRMED);
+
+    fixture.call(() -> fixture.putEncrypted("k", body, body.length()));
+    assertThat(moveToArchive(false)).isEqualTo(RestripeResult.Outcome.UNCONFIRMED);
+    assertThat(fixture.catalog.objects.swaps).isEmpty();
+
+    assertThat(moveToArchive(true)).isEqualTo(RestripeResult.Outcome.RESTRIPED);
+    assertThat(fixture.get("k").bytes()).isEqualTo(body);
+  }
+
+  @Test
+  void transitionIsNotSwappedWithoutEveryShardOrWithABadRemoteOne() throws Exception {
+    var archive = defineArchive(new ErasureLayout(2, 2));
+    fixture.put("k", ObjectFixture.randomBytes(1, 900_000));
+    var cloud = fixture.origin(archive.getLast());
+    cloud.kind = OriginKind.S3;
+    cloud.failsVerification = true;
+    redeploy(new DataPathConfig(1_000_000, 1_500, 3_000, 1_000, 200, 131_072, 2_000));
+
+    assertThat(
+            fixture
+                .expectFailure(
+                    () -> startTransition(new Transition("archive", List.of(), false)).mapEmpty())
+                .text())
+        .contains("verification failed on origin " + cloud.id);
+    assertThat(
+            fixture
+                .expectFailure(() ->
+                    startTransition(new Transition("archive", List.of(cloud.id), false)).mapEmpty())
+                .text())
+        .contains("storage class archive", "only 3 origins");
     assertThat(fixture.catalog.objects.swaps).isEmpty();
   }
 }

@@ -17,7 +17,7 @@ public enum HealCause implements LabeledEnum {
   BACKFILL,
   /// A shard has an excess copy.
   TRIM,
-  /// The segment does not have its bucket's layout.
+  /// The segment does not have its storage class or its layout.
   RESTRIPE,
   DRAIN,
   REBALANCE;

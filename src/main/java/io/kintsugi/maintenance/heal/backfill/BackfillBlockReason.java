@@ -8,19 +8,9 @@ import org.jspecify.annotations.Nullable;
 final class BackfillBlockReason {
   static final String TOO_MANY_OUT = "TOO_MANY_OUT";
 
-  private int neededOrigins;
   private long segments;
   private @Nullable String code;
   private @Nullable String message;
-
-  /// Returns the number of out origins that hold a shard available on no other origin.
-  int neededOrigins() {
-    return neededOrigins;
-  }
-
-  void setNeededOrigins(int origins) {
-    neededOrigins = origins;
-  }
 
   long segments() {
     return segments;
@@ -37,14 +27,14 @@ final class BackfillBlockReason {
   /// Records the result of a sweep and returns whether the reason changed.
   boolean update(BackfillScheduler.RebuildCounts counts, List<String> outOrigins) {
     var before = message;
-    neededOrigins = counts.needed();
+
     var originList = String.join(", ", outOrigins);
     if (counts.blocked() > 0) {
       code = TOO_MANY_OUT;
       segments = counts.blocked();
       message =
           "%s: %d origins are out (%s), which exceeds the redundancy of %s; restore an origin to resume rebuilding"
-              .formatted(code, neededOrigins, originList, formatSegments(segments));
+              .formatted(code, counts.needed(), originList, formatSegments(segments));
     } else if (counts.waiting() > 0) {
       code = OutageContract.NO_SPARE_DOMAIN;
       segments = counts.waiting();

@@ -18,18 +18,20 @@ import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiFunction;
+import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.IntConsumer;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Pages through all segments and queues heal tasks for those with a shard on an out origin, an
-/// excess copy of a shard, or a layout other than their bucket's.
+/// excess copy of a shard, or the wrong layout or storage class.
 final class BackfillScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(BackfillScheduler.class);
   private static final int PAGE_SEGMENTS = 2_000;
@@ -64,14 +66,25 @@ final class BackfillScheduler {
     }
   }
 
-  /// Counts the independent failures among the out origins that hold a shard available nowhere
-  /// else.
+  /// The independent failures among the out origins that hold a shard available nowhere else.
   ///
+  /// @param inClass for each out origin, those in its storage class
+  record NeededCounts(int total, Map<String, Integer> inClass) {}
+
   /// @param origins all origins of the pool
-  Future<Integer> countNeeded(List<String> outOrigins, List<OriginState> origins) {
+  Future<NeededCounts> countNeeded(List<String> outOrigins, List<OriginState> origins) {
     return env.bus()
         .request(CatalogOutageContract.FIND_NEEDED_ORIGINS, new FindNeededOrigins(outOrigins))
-        .map(needed -> OutagePolicy.countFailures(needed.originIds(), origins));
+        .map(needed ->
+            new NeededCounts(
+                OutagePolicy.countFailures(needed.originIds(), origins),
+                outOrigins.stream()
+                    .collect(
+                        Collectors.toMap(
+                            id -> id,
+                            id ->
+                                OutagePolicy.countFailuresInClassOf(
+                                    id, needed.originIds(), origins)))));
   }
 
   /// @param onNeededCount receives the result of [#countNeeded] before any task is queued
@@ -79,18 +92,24 @@ final class BackfillScheduler {
       List<String> outOrigins,
       List<OriginState> origins,
       List<CandidateOrigin> candidates,
-      IntConsumer onNeededCount) {
+      Consumer<NeededCounts> onNeededCount) {
     return countNeeded(outOrigins, origins)
-        .compose(count -> {
-          onNeededCount.accept(count);
-          return count == 0
+        .compose(counts -> {
+          onNeededCount.accept(counts);
+          return counts.total() == 0
               ? Future.succeededFuture(RebuildCounts.NONE)
               : sweep(
                   CatalogOutageContract.ENQUEUE_BACKFILLS,
                   after ->
-                      new EnqueueBackfills(outOrigins, count, candidates, after, PAGE_SEGMENTS),
+                      new EnqueueBackfills(
+                          outOrigins,
+                          counts.total(),
+                          candidates,
+                          after,
+                          PAGE_SEGMENTS,
+                          counts.inClass()),
                   BackfillsEnqueued::nextAfter,
-                  new RebuildCounts(0, 0, 0, count),
+                  new RebuildCounts(0, 0, 0, counts.total()),
                   RebuildCounts::plus);
         });
   }
@@ -111,15 +130,9 @@ final class BackfillScheduler {
   Future<Long> queueRestripes(
       List<OriginState> origins, Predicate<OriginState> usable, boolean paused) {
 
-    var topology = PoolTopology.of(origins);
     var candidates =
-        origins.stream()
-            .map(origin ->
-                topology.toCandidate(
-                    origin,
-                    usable.test(origin),
-                    origin.freeBytes() - OriginDefinition.DEFAULT_RESERVE_BYTES))
-            .toList();
+        PoolTopology.toCandidates(
+            origins, usable, origin -> origin.freeBytes() - OriginDefinition.DEFAULT_RESERVE_BYTES);
     return sweep(
         CatalogRestripeContract.ENQUEUE_RESTRIPES,
         after -> new EnqueueRestripes(after, RESTRIPE_PAGE_SEGMENTS, candidates, paused),

@@ -3,14 +3,18 @@ package io.kintsugi.maintenance.heal.backfill;
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.common.placement.OriginRank;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract;
 import io.kintsugi.contract.maintenance.JobContract.JobReport;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.HealPolicy;
 import io.kintsugi.contract.model.heal.HealCause;
 import io.kintsugi.contract.model.heal.OutageState;
 import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.model.task.TaskKind;
 import io.kintsugi.contract.model.task.TaskState;
 import io.kintsugi.contract.model.task.TaskSummary;
@@ -40,7 +44,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -87,6 +90,7 @@ public final class OutageMonitor {
   private final PeriodicJob sweeps;
 
   private final BackfillScheduler backfillScheduler;
+  private final TransitionScheduler transitions;
   private final LayoutFollower layoutFollower;
   private final BackfillBlockReason blockReason = new BackfillBlockReason();
   private Map<String, Availability> observed = Map.of();
@@ -109,7 +113,10 @@ public final class OutageMonitor {
   /// The segments that lacked their bucket's layout in the last sweep.
   private long pendingRestripes;
 
-  /// Whether the needed-origin count in `blockReason` matches the current set of out origins.
+  /// For each out origin, the independent failures in its storage class.
+  private Map<String, Integer> neededCounts = Map.of();
+
+  /// Whether `neededCounts` matches the current set of out origins.
   private boolean neededCountValid;
 
   private boolean loaded;
@@ -118,7 +125,7 @@ public final class OutageMonitor {
   /// The state a sweep depends on. A change triggers another sweep.
   private record SweepInputs(
       Set<String> outOrigins,
-      Set<String> usable,
+      Map<String, String> classesOfUsable,
       long rebuildAfterMillis,
       boolean restripesPaused) {}
 
@@ -138,6 +145,7 @@ public final class OutageMonitor {
         new PeriodicJob(
                 env, TaskKind.BACKFILL, () -> queueRestripes().onSuccess(_ -> onTasksQueued.run()))
             .stalledAfter(STALL_LIMIT);
+    transitions = new TransitionScheduler(env, onTasksQueued);
     layoutFollower = new LayoutFollower(env, planning);
     backfillScheduler = new BackfillScheduler(env, this::continueSweep);
   }
@@ -153,17 +161,18 @@ public final class OutageMonitor {
 
   /// Reports the sweeps for as long as this node plans.
   public void serveSweepState(MessageBus plannerBus) {
-    sweeps.monitor().serve(plannerBus, () -> new JobReport(sweeps.summary(), pausedRestripes()));
+    sweeps.monitor().serve(plannerBus, () -> new JobReport(sweeps.summary(), waitingRestripes()));
   }
 
-  /// Paused restripes are not in the heal queue, so only the sweep knows how many are left.
-  private List<TaskSummary> pausedRestripes() {
+  /// Paused restripes and blocked transitions are not in the heal queue, so only the planner knows
+  /// of them.
+  public List<TaskSummary> waitingRestripes() {
     return isRestripePaused()
         ? List.of(
             TaskSummary.of(TaskKind.RESTRIPE, null, TaskState.PAUSED, null)
                 .withId(HealCause.RESTRIPE.taskId())
                 .withProgress(new TaskSummary.Progress(null, pendingRestripes, "segments", null)))
-        : List.of();
+        : transitions.waiting();
   }
 
   private boolean isRestripePaused() {
@@ -176,6 +185,14 @@ public final class OutageMonitor {
         .subscribe(
             CatalogContract.LAYOUT_CHANGED,
             _ -> scheduleRestripes(env.monotonicNow().plus(BUCKET_UPDATE_DELAY)));
+    env.bus()
+        .subscribe(
+            CatalogStorageClassContract.STORAGE_CLASSES_CHANGED,
+            _ -> scheduleRestripes(env.monotonicNow().plus(BUCKET_UPDATE_DELAY)));
+    // A rebuild forgets the pending transitions.
+    env.bus()
+        .subscribe(
+            CatalogJournalContract.FENCE_CHANGED, _ -> scheduleRestripes(env.monotonicNow()));
     checks.every(CHECK_INTERVAL).whenIdle(IdlePacer.IDLE_INTERVAL).start();
     env.bus()
         .subscribe(
@@ -200,13 +217,13 @@ public final class OutageMonitor {
   }
 
   /// Returns whether shards on the origin should be rebuilt elsewhere. This is false when more
-  /// origins are out than the layout's parity covers.
+  /// origins of its storage class are out than the layout's parity covers.
   public boolean isOut(String originId, ErasureLayout layout) {
     var state = states.get(originId);
     return neededCountValid
         && state != null
         && state.isOut()
-        && blockReason.neededOrigins() <= layout.m();
+        && neededCounts.getOrDefault(originId, Integer.MAX_VALUE) <= layout.m();
   }
 
   /// Returns whether the origin has no ongoing outage, including the stabilization period.
@@ -331,8 +348,8 @@ public final class OutageMonitor {
         });
   }
 
-  private void onNeededCount(int needed) {
-    blockReason.setNeededOrigins(needed);
+  private void onNeededCount(BackfillScheduler.NeededCounts needed) {
+    neededCounts = needed.inClass();
     neededCountValid = true;
   }
 
@@ -429,7 +446,13 @@ public final class OutageMonitor {
       publishedStates = reportable;
       publish();
     }
-    layoutFollower.observe(origins, !storedOutages.isEmpty());
+    layoutFollower.observe(
+        StorageClasses.originsOf(StorageClass.STANDARD, origins),
+        storedOutages.keySet().stream()
+            .anyMatch(id -> OutagePolicy.classOf(id, origins).equals(StorageClass.STANDARD)));
+    if (!currentPolicy.pausesRestripes() && env.awaitNodeStart().isComplete()) {
+      transitions.queueNext(origins, this::isUsable);
+    }
     sweepIfDue(currentPolicy);
   }
 
@@ -443,8 +466,10 @@ public final class OutageMonitor {
     }
     var outOrigins = outOrigins();
     sweptOutOrigins = outOrigins;
-    var usable = new HashSet<String>();
-    origins.stream().filter(this::isUsable).forEach(origin -> usable.add(origin.id()));
+    var usable = new HashMap<String, String>();
+    origins.stream()
+        .filter(this::isUsable)
+        .forEach(origin -> usable.put(origin.id(), origin.storageClass()));
     var inputs =
         new SweepInputs(
             outOrigins,
@@ -525,6 +550,7 @@ public final class OutageMonitor {
       updateBlockReason(BackfillScheduler.RebuildCounts.NONE, List.of());
       return Future.succeededFuture();
     }
+    // A rebuilt shard may go to any storage class.
     var candidates =
         origins.stream()
             .filter(OutageMonitor::isUp)

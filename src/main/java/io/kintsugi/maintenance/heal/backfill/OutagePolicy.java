@@ -1,8 +1,10 @@
 package io.kintsugi.maintenance.heal.backfill;
 
 import io.kintsugi.common.placement.PoolTopology;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.HealPolicy;
 import io.kintsugi.contract.model.heal.OutageState;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.origin.CatalogOutageContract.Outage;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.Pure;
@@ -114,6 +116,25 @@ final class OutagePolicy {
             .map(id -> Objects.requireNonNullElse(topology.groupOf(id), id))
             .distinct()
             .count();
+  }
+
+  /// Like [#countFailures], within the storage class of one origin. The failure of an SSD says
+  /// nothing about that of a hard disk.
+  static int countFailuresInClassOf(
+      String originId, Collection<String> outOrigins, List<OriginState> pool) {
+    var storageClass = classOf(originId, pool);
+    return countFailures(
+        outOrigins.stream().filter(id -> classOf(id, pool).equals(storageClass)).toList(),
+        StorageClasses.originsOf(storageClass, pool));
+  }
+
+  /// An origin that is missing from the configuration counts as STANDARD.
+  static String classOf(String originId, List<OriginState> pool) {
+    return pool.stream()
+        .filter(origin -> origin.id().equals(originId))
+        .map(OriginState::storageClass)
+        .findFirst()
+        .orElse(StorageClass.STANDARD);
   }
 
   /// Returns the states that the planning node has stored.

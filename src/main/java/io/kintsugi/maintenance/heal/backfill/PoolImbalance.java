@@ -2,6 +2,7 @@ package io.kintsugi.maintenance.heal.backfill;
 
 import io.kintsugi.common.placement.OriginRank;
 import io.kintsugi.common.placement.PoolTopology;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.SpaceUsage;
 import io.kintsugi.core.Pure;
@@ -10,11 +11,14 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// The bytes that would have to move between origins to equalize their utilization.
+/// The bytes that would have to move between origins to equalize their utilization. Each storage
+/// class is levelled by itself.
 ///
 /// Utilization is live bytes divided by capacity. Uncollected garbage counts as free space;
 /// otherwise a move would not show until the GC grace period had passed.
@@ -40,6 +44,24 @@ public record PoolImbalance(Map<String, Long> excess, Map<String, Long> deficit)
 
   /// @param targetOriginId the only origin to bring to its fair share, or null for all
   static PoolImbalance compute(
+      Collection<OriginState> origins,
+      Map<String, SpaceUsage> usage,
+      @Nullable String targetOriginId) {
+    var excess = new HashMap<String, Long>();
+    var deficit = new HashMap<String, Long>();
+    for (var members :
+        origins.stream().collect(Collectors.groupingBy(OriginState::storageClass)).values()) {
+      if (targetOriginId == null
+          || members.stream().anyMatch(origin -> origin.id().equals(targetOriginId))) {
+        var inClass = computeInClass(members, usage, targetOriginId);
+        excess.putAll(inClass.excess);
+        deficit.putAll(inClass.deficit);
+      }
+    }
+    return new PoolImbalance(excess, deficit);
+  }
+
+  private static PoolImbalance computeInClass(
       Collection<OriginState> origins,
       Map<String, SpaceUsage> usage,
       @Nullable String targetOriginId) {
@@ -113,7 +135,10 @@ public record PoolImbalance(Map<String, Long> excess, Map<String, Long> deficit)
         occupiedDomains.add(origin.domain());
       }
     }
-    var topology = PoolTopology.of(origins);
+    var pool = List.copyOf(origins);
+    var members =
+        StorageClasses.originsOf(OutagePolicy.classOf(from.location().originId(), pool), pool);
+    var topology = PoolTopology.of(members);
     var holders =
         shards.stream()
             .filter(shard -> !shard.equals(from))
@@ -122,7 +147,7 @@ public record PoolImbalance(Map<String, Long> excess, Map<String, Long> deficit)
     var domains = topology.failureDomains();
     int neighbors = domains.countInDomainOf(from.location().originId(), holders);
     boolean mayBeRemote = mayBeRemote(from, shards, origins, parity);
-    return origins.stream()
+    return members.stream()
         .filter(origin -> mayBeRemote || !origin.remote())
         .filter(origin ->
             origin.canFlush() && domains.countInDomainOf(origin.id(), holders) <= neighbors)

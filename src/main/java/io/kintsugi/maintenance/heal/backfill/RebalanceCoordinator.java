@@ -265,11 +265,7 @@ public final class RebalanceCoordinator {
       List<OriginState> origins,
       Predicate<OriginState> usable,
       @Nullable Integer minCopies) {
-    var topology = PoolTopology.of(origins);
-    var candidates =
-        origins.stream()
-            .map(origin -> topology.toCandidate(origin, usable.test(origin), null))
-            .toList();
+    var candidates = PoolTopology.toCandidates(origins, usable, _ -> null);
     return env.bus()
         .request(
             CatalogRegistryContract.ENQUEUE_MOVES,

@@ -68,7 +68,7 @@ final class ExcessReplicaRemover {
               shards.copies(shard.index()),
               includeIntact,
               outages::isStable,
-              rebalancer::isDraining));
+              id -> rebalancer.isDraining(id) || shards.isOutsideClass(id)));
     }
     return trims;
   }

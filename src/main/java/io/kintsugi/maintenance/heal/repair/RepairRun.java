@@ -41,13 +41,23 @@ public final class RepairRun {
 
   private static final Duration MAX_LINGER = Duration.ofSeconds(3);
 
+  /// A transition spends most of its turn on the flush and the read-back of other disks than its
+  /// sources, so this many take the place of one repair. They share those flushes.
+  private static final int TRANSITION_OVERLAP = 2;
+
   /// The queues that all runs of a node share, one for each step.
   public record Turns(
-      DiskTurns lookups, DiskTurns reads, DiskTurns groups, DiskTurns writes, DiskTurns readBacks) {
+      DiskTurns lookups,
+      DiskTurns reads,
+      DiskTurns transitions,
+      DiskTurns groups,
+      DiskTurns writes,
+      DiskTurns readBacks) {
     public Turns(RuntimeEnvironment env, IntSupplier workerLimit) {
       this(
           new DiskTurns(env, workerLimit),
           new DiskTurns(env, workerLimit),
+          new DiskTurns(env, () -> TRANSITION_OVERLAP * workerLimit.getAsInt()),
           new DiskTurns(env, workerLimit),
           new DiskTurns(env, workerLimit),
           new DiskTurns(env, workerLimit));
@@ -235,17 +245,18 @@ public final class RepairRun {
       advanceTo(Phase.QUEUED);
       var originIds = shards.originsOf(sources).map(OriginState::id).collect(Collectors.toSet());
       Promise<Void> started = Promise.promise();
+      boolean transition = claim.task().transition() != null;
+      var queue = transition ? turns.transitions() : turns.reads();
+      long bytes = transition ? shardBytes() / (2 * TRANSITION_OVERLAP) : shardBytes();
       predecessorQueued.onComplete(_ -> {
-        turns
-            .reads()
-            .run(
-                originIds,
-                shardBytes(),
-                () -> {
-                  advanceTo(Phase.READING);
-                  started.complete();
-                  return sourcesRead.future();
-                });
+        queue.run(
+            originIds,
+            bytes,
+            () -> {
+              advanceTo(Phase.READING);
+              started.complete();
+              return sourcesRead.future();
+            });
         queued.tryComplete();
       });
       return started.future();

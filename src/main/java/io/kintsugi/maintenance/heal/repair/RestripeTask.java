@@ -5,18 +5,28 @@ import io.kintsugi.contract.model.heal.HealCause;
 import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.object.ObjectContract.RestripeSegment;
+import io.kintsugi.contract.object.ObjectContract.Transition;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.core.format.WriteId;
+import io.kintsugi.maintenance.heal.backfill.TransitionTargets;
 import io.kintsugi.maintenance.heal.throttle.HealThrottle;
 import io.vertx.core.Future;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /// The restripe step of a [SegmentRepair]: requests that the object service rewrite a segment in
-/// its bucket's layout, reading only shards that match their manifest hashes.
+/// its storage class and layout.
+///
+/// Restriping computes new checksums, which would hide existing corruption permanently. The sources
+/// are therefore compared with their manifest hashes first. A transition skips that second read if
+/// the MD5 of the data can confirm what it has read.
 final class RestripeTask {
   private final RuntimeEnvironment env;
+  private final KeyRing keys;
   private final HealThrottle throttle;
   private final BooleanSupplier aborted;
   private final BooleanSupplier paused;
@@ -24,9 +34,11 @@ final class RestripeTask {
   private final SegmentShardSet shards;
   private final Set<Integer> verifiedIndexes = new HashSet<>();
   private boolean unneeded;
+  private boolean unconfirmed;
 
   RestripeTask(
       RuntimeEnvironment env,
+      KeyRing keys,
       HealThrottle throttle,
       HealTask task,
       SegmentShardSet shards,
@@ -35,6 +47,7 @@ final class RestripeTask {
     this.paused = paused;
     this.aborted = aborted;
     this.env = env;
+    this.keys = keys;
     this.throttle = throttle;
     this.task = task;
     this.shards = shards;
@@ -42,11 +55,30 @@ final class RestripeTask {
 
   /// Returns whether to restripe now. Missing shards are no obstacle, because a smaller pool may
   /// have no place for them. A Replicated segment must be intact, or it would lose replicas.
+  ///
+  /// A transition for which the class has no room ends its task. It stays pending in the catalog.
   boolean isDue() {
-    return task.cause() == HealCause.RESTRIPE
-        && !unneeded
-        && !paused.getAsBoolean()
-        && (task.strategy() != PlacementStrategy.REPLICATED || shards.isHealthy());
+    if (task.cause() != HealCause.RESTRIPE || unneeded || paused.getAsBoolean()) {
+      return false;
+    }
+    return planTransition() != null
+        || ((task.transition() == null || hasRetiredKey())
+            && (task.strategy() != PlacementStrategy.REPLICATED || shards.isHealthy()));
+  }
+
+  private boolean hasRetiredKey() {
+    return WriteId.parse(task.segment().writeId()).generation() < keys.generations().trustedFrom();
+  }
+
+  /// Returns null if the segment is in its class, or cannot go there now.
+  private @Nullable Transition planTransition() {
+    var target = task.transition();
+    if (target == null) {
+      return null;
+    }
+    var excluded =
+        TransitionTargets.findExcluded(shards.origins(), target, task.segment().sizeBytes());
+    return excluded == null ? null : new Transition(target.storageClass(), excluded, unconfirmed);
   }
 
   Future<RepairStep> next() {
@@ -64,8 +96,8 @@ final class RestripeTask {
       return Future.succeededFuture(new RepairStep.Retry(overBudget));
     }
     var unverified = needed.stream().filter(index -> !verifiedIndexes.contains(index)).toList();
-    if (!unverified.isEmpty()) {
-      // Restriping computes new checksums, which would hide existing corruption permanently.
+    var transition = planTransition();
+    if (!unverified.isEmpty() && (transition == null || transition.sourcesVerified())) {
       verifiedIndexes.addAll(unverified);
       return shards.verifyFully(unverified).map(_ -> new RepairStep.Replan());
     }
@@ -94,7 +126,8 @@ final class RestripeTask {
             segment,
             task.taskId(),
             task.attempt(),
-            (int) (shards.healthyCount() - readable));
+            (int) (shards.healthyCount() - readable),
+            transition);
     return Future.all(permits)
         .compose(_ ->
             aborted.getAsBoolean()
@@ -118,6 +151,10 @@ final class RestripeTask {
               case RESTRIPED -> new RepairStep.Succeed(null);
               case GONE -> new RepairStep.SegmentDeleted();
               case UNNEEDED -> skip();
+              case UNCONFIRMED -> {
+                unconfirmed = true;
+                yield new RepairStep.Replan();
+              }
             });
   }
 

@@ -116,6 +116,7 @@ public final class SegmentRepair {
     restripe =
         new RestripeTask(
             env,
+            keys,
             throttle,
             claim.task(),
             shards,
@@ -415,10 +416,14 @@ public final class SegmentRepair {
     if (!stranded.isEmpty()) {
       return Future.succeededFuture(new RepairStep.Copy(stranded, null));
     }
-    return Future.succeededFuture(
+    // A trim can free the place of a shard that was rebuilt outside its class.
+    boolean moves =
         claim.isMove()
-            ? mover.nextMove(excludedShards, repaired.isEmpty())
-            : new RepairStep.Succeed(null));
+            || (segment.locations().size() > shards.allCopies().size()
+                && !claim.isFullyReplicated()
+                && !mover.findReturning().isEmpty());
+    return Future.succeededFuture(
+        moves ? mover.nextMove(excludedShards, repaired.isEmpty()) : new RepairStep.Succeed(null));
   }
 
   private Future<RepairOutcome> execute(RepairStep step) {

@@ -19,7 +19,9 @@ import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
+import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.format.StoragePaths;
@@ -35,6 +37,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
@@ -138,6 +141,28 @@ final class SegmentShardSet {
 
   boolean isRemote(ShardObservation shard) {
     return rank(shard).remote();
+  }
+
+  /// Returns whether the origin is in another storage class than the segment.
+  boolean isOutsideClass(String originId) {
+    var origin = origins.get(originId);
+    return origin != null && !origin.storageClass().equals(segment.storageClass());
+  }
+
+  /// Returns whether the segment's class has room for a shard in a failure domain without one.
+  boolean hasVacancyInClass() {
+    var occupied =
+        origins.values().stream()
+            .filter(origin -> hasCopyOn(origin.id()))
+            .map(OriginState::domain)
+            .toList();
+    return origins.values().stream()
+        .anyMatch(origin ->
+            !isOutsideClass(origin.id())
+                && OriginRank.acceptsShards(origin)
+                && !occupied.contains(origin.domain())
+                && origin.freeBytes() - OriginDefinition.DEFAULT_RESERVE_BYTES
+                    >= segment.shardBytes());
   }
 
   /// Returns the indexes of the healthy shards that are not on remote origins.
@@ -450,7 +475,8 @@ final class SegmentShardSet {
   }
 
   /// Keeps each target on its current origin if that is writable, and otherwise places it on an
-  /// origin without a shard of this segment. Omits targets that have no destination.
+  /// origin without a shard of this segment, in its storage class if possible. Omits targets that
+  /// have no destination.
   ///
   /// @param failedOrigins origins that failed a write in this attempt
   Future<Map<Integer, OriginState>> chooseDestinations(
@@ -463,7 +489,8 @@ final class SegmentShardSet {
           currentOrigin != null
               && OriginRank.acceptsShards(currentOrigin)
               && !failedOrigins.contains(currentOrigin.id())
-              && !rebalancer.isDraining(currentOrigin.id());
+              && !rebalancer.isDraining(currentOrigin.id())
+              && !(get(index).isHealthy() && isOutsideClass(currentOrigin.id()));
       if (currentOrigin != null && canStay && !get(index).isAbsent()) {
         destinations.put(index, currentOrigin);
       } else {
@@ -474,7 +501,38 @@ final class SegmentShardSet {
       return Future.succeededFuture(destinations);
     }
     return refreshOrigins()
-        .compose(_ -> placeElsewhere(unplaced, failedOrigins, constraints, destinations));
+        .compose(_ ->
+            placeElsewhere(
+                unplaced, failedOrigins, constraints, segment.storageClass(), destinations))
+        .compose(_ -> {
+          keepOnDrainingOrigins(unplaced, failedOrigins, destinations);
+          var leaving =
+              unplaced.stream()
+                  .filter(index ->
+                      !destinations.containsKey(index)
+                          && mayLeaveClass(index, constraints, destinations.size()))
+                  .toList();
+          return leaving.isEmpty() || origins.keySet().stream().noneMatch(this::isOutsideClass)
+              ? Future.succeededFuture()
+              : placeElsewhere(leaving, failedOrigins, constraints, null, destinations);
+        })
+        .map(destinations);
+  }
+
+  /// A shard leaves its class only to restore redundancy. One that is outside may stay outside.
+  ///
+  /// @param placed how many targets have a destination
+  private boolean mayLeaveClass(int index, PlacementConstraints constraints, int placed) {
+    var shard = get(index);
+    if (shard.isHealthy()) {
+      var originId = shard.location().originId();
+      return isStranded(shard) || (isOutsideClass(originId) && rebalancer.isDraining(originId));
+    }
+    // Such a bucket asks for a replica on each origin of its class, and for no more.
+    boolean replicated =
+        constraints.strategy() == PlacementStrategy.REPLICATED && segment.layout().k() == 1;
+    return !replicated
+        || healthyCount() + placed < Math.max(2, Objects.requireNonNullElse(minCopies, 0));
   }
 
   /// ABSENT copies do not occupy a failure domain.
@@ -491,13 +549,18 @@ final class SegmentShardSet {
     return occupied;
   }
 
-  private Future<Map<Integer, OriginState>> placeElsewhere(
+  /// Adds to `destinations`.
+  ///
+  /// @param storageClass null for any
+  private Future<?> placeElsewhere(
       List<Integer> unplaced,
       Set<String> failedOrigins,
       PlacementConstraints constraints,
+      @Nullable String storageClass,
       Map<Integer, OriginState> destinations) {
     var avoid = new HashSet<>(failedOrigins);
     var holders = occupiedOrigins(unplaced);
+    destinations.values().forEach(origin -> holders.add(origin.id()));
     avoid.addAll(holders);
     // A move must not cost node tolerance, but a rebuilt shard is better anywhere than nowhere.
     boolean onlyMoves = unplaced.stream().allMatch(index -> get(index).isHealthy());
@@ -510,7 +573,8 @@ final class SegmentShardSet {
             constraints.spread(),
             constraints.sizeBytes(),
             true,
-            new GroupLimit(segment.layout().m(), List.copyOf(holders), onlyMoves));
+            new GroupLimit(segment.layout().m(), List.copyOf(holders), onlyMoves),
+            storageClass);
     return env.bus()
         .request(OriginContract.PLACE_SHARDS, request)
         .map(placement -> {
@@ -524,17 +588,21 @@ final class SegmentShardSet {
               destinations.put(unplaced.get(next++), origin);
             }
           }
-          for (int index : unplaced.subList(next, unplaced.size())) {
-            var currentOrigin = origins.get(get(index).location().originId());
-            boolean canStay =
-                currentOrigin != null
-                    && !isOnOutOrigin(index)
-                    && get(index).isDamagedOnDrainingOrigin(currentOrigin);
-            if (currentOrigin != null && canStay && !failedOrigins.contains(currentOrigin.id())) {
-              destinations.put(index, currentOrigin);
-            }
-          }
           return destinations;
         });
+  }
+
+  /// Repairs shards in place that no other origin of the class can take.
+  private void keepOnDrainingOrigins(
+      List<Integer> targets, Set<String> failedOrigins, Map<Integer, OriginState> destinations) {
+    for (int index : targets) {
+      var origin = origins.get(get(index).location().originId());
+      if (origin != null
+          && !isOnOutOrigin(index)
+          && get(index).isDamagedOnDrainingOrigin(origin)
+          && !failedOrigins.contains(origin.id())) {
+        destinations.putIfAbsent(index, origin);
+      }
+    }
   }
 }

@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.Set;
 
 /// The drain and rebalance steps of a [SegmentRepair]: selects the intact shards to move, and drops
-/// replicas that have no origin left to move to.
+/// replicas that have no origin left to move to. A shard outside its storage class is drained too.
 final class ShardMover {
   private final OutageMonitor outages;
   private final RebalanceCoordinator rebalancer;
@@ -50,6 +50,9 @@ final class ShardMover {
   private RepairStep nextDrainMove(Set<Integer> excludedShards) {
     var draining = shards.observations().stream().filter(this::isDraining).toList();
     if (draining.isEmpty()) {
+      draining = findReturning();
+    }
+    if (draining.isEmpty()) {
       return succeedUnlessUnreadable();
     }
     var readable =
@@ -60,6 +63,29 @@ final class ShardMover {
     return readable.isEmpty()
         ? new RepairStep.Retry("a shard on the draining origin cannot be read now")
         : new RepairStep.Copy(readable, null);
+  }
+
+  /// Returns the intact shards outside the segment's class, if one can return or is not needed.
+  List<ShardObservation> findReturning() {
+    var outside =
+        shards.observations().stream()
+            .filter(shard -> shard.isHealthy() && isOutsideClass(shard))
+            .toList();
+    return !outside.isEmpty() && (shards.hasVacancyInClass() || hasEnoughReplicasInClass())
+        ? outside
+        : List.of();
+  }
+
+  private boolean isOutsideClass(ShardObservation copy) {
+    return shards.isOutsideClass(copy.location().originId());
+  }
+
+  private boolean hasEnoughReplicasInClass() {
+    return claim.isFullyReplicated()
+        && shards.observations().stream()
+                .filter(shard -> shard.isHealthy() && !isOutsideClass(shard))
+                .count()
+            >= 2;
   }
 
   /// Succeeding would mark a reported, unreadable shard as healthy and retry it without backoff.
@@ -104,6 +130,8 @@ final class ShardMover {
   }
 
   private boolean isDeparting(ShardObservation copy) {
-    return isDraining(copy) || rebalancer.isRemoved(copy.location().originId());
+    return isDraining(copy)
+        || rebalancer.isRemoved(copy.location().originId())
+        || (claim.isMove() && isOutsideClass(copy) && hasEnoughReplicasInClass());
   }
 }

@@ -36,7 +36,12 @@ record BackfillDecision(Outcome outcome, List<Copy> lacking) {
     if (lacking.isEmpty()) {
       return new BackfillDecision(Outcome.COMPLETE, lacking);
     }
-    if (m < Math.max(request.outCount(), lacking.stream().map(Copy::index).distinct().count())) {
+    int outCount =
+        lacking.stream()
+            .mapToInt(copy -> request.outCountInClassOf(copy.originId()))
+            .max()
+            .orElseThrow();
+    if (m < Math.max(outCount, lacking.stream().map(Copy::index).distinct().count())) {
       return new BackfillDecision(Outcome.DEFERRED, lacking);
     }
     var occupiedOrigins =

@@ -102,6 +102,10 @@ public final class CatalogHealHandlers {
         new ExcessReplicaRepository(databases.general())::trim);
     var restripes = new RestripeRepository(databases.general());
     dispatcher.handle(CatalogRestripeContract.ENQUEUE_RESTRIPES, CHECK_FENCE, restripes::enqueue);
+    dispatcher.handle(
+        CatalogRestripeContract.ENQUEUE_TRANSITIONS,
+        CHECK_FENCE,
+        new PendingTransitionRepository(databases.general().withAsyncCommit())::enqueue);
     dispatcher.handle(CatalogRestripeContract.SWAP_SEGMENT, JOURNAL_ASYNC, restripes::swap);
     dispatcher.handle(
         CatalogRegistryContract.FIND_DRAIN_OBSTACLES,

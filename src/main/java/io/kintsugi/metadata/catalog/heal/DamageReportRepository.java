@@ -144,8 +144,9 @@ public final class DamageReportRepository {
                     THEN %d ELSE 0 END
         FROM segment s
        WHERE s.write_id = t.write_id AND t.state = 'open' AND t.task_id = ANY($1::bigint[])
+         AND (t.redundancy <> %d OR EXISTS (SELECT FROM heal_damage d WHERE d.task_id = t.task_id))
       """
-          .formatted(UploadTasks.IS_DEFERRED, UploadTasks.RANK);
+          .formatted(UploadTasks.IS_DEFERRED, UploadTasks.RANK, PendingTransitionRepository.RANK);
 
   private static final String SAVE_PRIORITIES =
       """

@@ -14,16 +14,19 @@ import io.kintsugi.contract.catalog.CatalogHealContract.HealTasks;
 import io.kintsugi.contract.catalog.CatalogHealContract.ListHealTasks;
 import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.ResetHealBackoff;
+import io.kintsugi.contract.catalog.CatalogHealContract.TransitionTarget;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.heal.HealCause;
 import io.kintsugi.contract.model.heal.HealMode;
 import io.kintsugi.contract.model.heal.HealStatus;
+import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.contract.model.shard.ShardStatus;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.format.ErasureGeometry;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.PriorityCodec;
@@ -137,11 +140,13 @@ public final class HealClaimRepository {
 
   private static final String TASKS =
       "SELECT t.task_id, t.attempt, t.failures, t.priority, t.mode, t.cause, bucket_label(b) AS bucket,"
-          + " b.strategy, coalesce(n.key, v.key, u.key) AS key, v.version_id, "
+          + " b.strategy, coalesce(n.key, v.key, u.key) AS key, v.version_id, w.storage_class AS target_class, w.k AS target_k, w.m AS target_m, "
           + SegmentRowMapper.COLUMNS
           + " FROM heal_task t JOIN segment s ON s.write_id = t.write_id AND s.live"
           + SegmentSql.JOIN_OWNERS
           + SegmentSql.JOIN_NAME
+          + " LEFT JOIN LATERAL (SELECT * FROM target_layout(v.storage_class, b) x WHERE t.cause = 'restripe'"
+          + " AND v.version_id IS NOT NULL AND x.storage_class <> s.storage_class OFFSET 0) w ON true"
           + " JOIN location l ON l.write_id = s.write_id WHERE t.task_id = ANY($1::bigint[])"
           + " ORDER BY t.redundancy, t.priority DESC, t.created, t.task_id, l.shard_index";
 
@@ -416,7 +421,21 @@ public final class HealClaimRepository {
         LabeledEnum.parse(HealCause.class, row.getString("cause")),
         row.getString("strategy") == null
             ? null
-            : LabeledEnum.parse(PlacementStrategy.class, row.getString("strategy")));
+            : LabeledEnum.parse(PlacementStrategy.class, row.getString("strategy")),
+        toTransition(row, segment));
+  }
+
+  private static @Nullable TransitionTarget toTransition(Row row, Segment segment) {
+    var storageClass = row.getString("target_class");
+    if (storageClass == null) {
+      return null;
+    }
+    boolean replicated =
+        segment.sizeBytes() <= ErasureGeometry.SMALL_SEGMENT_BYTES
+            || PlacementStrategy.REPLICATED.label().equals(row.getString("strategy"));
+    return new TransitionTarget(
+        storageClass,
+        new ErasureLayout(replicated ? 1 : row.getInteger("target_k"), row.getInteger("target_m")));
   }
 
   private static Damage toDamage(Row row) {

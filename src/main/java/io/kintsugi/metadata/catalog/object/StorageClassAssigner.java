@@ -4,6 +4,7 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.StorageClassAssigned;
+import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
@@ -76,6 +77,7 @@ public final class StorageClassAssigner {
             sequencer.addChange(
                 ChangeKind.STORAGE_CLASS_ASSIGNED,
                 new StorageClassAssigned(storageClass, changed.stream().map(SqlIds::hex).toList()));
+            CrashPoint.ASSIGN_COMMITTING.hit();
           }
           return changed;
         });

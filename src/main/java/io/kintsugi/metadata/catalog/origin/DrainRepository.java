@@ -78,12 +78,12 @@ public final class DrainRepository {
       """;
 
   private static final String TARGETS =
-      "target AS MATERIALIZED (SELECT * FROM unnest($2::text[], $3::text[], $4::bool[], $9::text[])"
-          + " AS s(origin_id, domain, usable, group_name))";
+      "target AS MATERIALIZED (SELECT * FROM unnest($2::text[], $3::text[], $4::bool[], $9::text[], $10::text[])"
+          + " AS s(origin_id, domain, usable, group_name, storage_class))";
 
   /// Yields a segment once per shard to move.
   private static final String CANDIDATES =
-      "candidate AS (SELECT l.write_id, s.k, s.m FROM location l"
+      "candidate AS (SELECT l.write_id, l.origin_id, s.k, s.m, s.storage_class FROM location l"
           + " JOIN origin o USING (origin_id) JOIN segment s USING (write_id) WHERE "
           + IS_SOLE_COPY
           + """
@@ -103,11 +103,15 @@ public final class DrainRepository {
       """;
 
   /// SQL condition: a writable failure domain has no shard of segment `c`, apart from those being
-  /// moved, and its placement group has headroom.
+  /// moved, and its placement group has headroom. A shard stays in the storage class of its origin,
+  /// unless a drain finds it outside the class of its segment.
   private static final String HAS_FREE_DOMAIN =
       """
       EXISTS (
-        SELECT FROM target s WHERE s.usable AND s.domain NOT IN (
+        SELECT FROM target s WHERE s.usable AND coalesce((
+          SELECT f.storage_class = s.storage_class OR ($5 = 'drain' AND f.storage_class <> c.storage_class)
+            FROM target f WHERE f.origin_id = c.origin_id), s.storage_class = c.storage_class)
+        AND s.domain NOT IN (
           SELECT coalesce(y.domain, x.origin_id) FROM location x
             LEFT JOIN target y USING (origin_id)
            WHERE x.write_id = c.write_id AND NOT x.origin_id = ANY($1::text[]))
@@ -292,12 +296,16 @@ public final class DrainRepository {
   }
 
   private Future<MovesEnqueued> search(EnqueueMoves request) {
-    var candidates = new UnnestParameters(TEXT, TEXT, BOOL, TEXT);
+    var candidates = new UnnestParameters(TEXT, TEXT, BOOL, TEXT, TEXT);
     request
         .candidates()
         .forEach(candidate ->
             candidates.add(
-                candidate.originId(), candidate.domain(), candidate.writable(), candidate.group()));
+                candidate.originId(),
+                candidate.domain(),
+                candidate.writable(),
+                candidate.group(),
+                candidate.storageClass()));
     var sourceOriginIds = (Object) request.sourceOriginIds().toArray(String[]::new);
     var values = candidates.values(sourceOriginIds);
     return enqueueNextPage(request, values)
@@ -333,7 +341,8 @@ public final class DrainRepository {
                 request.max(),
                 request.minReplicas(),
                 after,
-                values[4]))
+                values[4],
+                values[5]))
         .map(rows -> {
           var row = rows.iterator().next();
           var writeId = row.getUUID(1);

@@ -70,7 +70,7 @@ public final class PackPlacementCache {
         new PlacementKey(bucket.storageClass(), bucket.strategy(), count), placementHash);
   }
 
-  void avoid(String originId) {
+  public void avoid(String originId) {
     if (avoidedUntilNanos.put(originId, env.nanos() + AVOID_NANOS) == null) {
       // Their responses may include the origin.
       pendingRequests.clear();

@@ -29,6 +29,19 @@ public record SegmentWriterContext(
         readers.forRepairs());
   }
 
+  /// Returns a context that can avoid origins without keeping clients from them.
+  public SegmentWriterContext withOwnPackPlacements() {
+    return new SegmentWriterContext(
+        env,
+        config,
+        keys,
+        new PackPlacementCache(env),
+        packBatcher,
+        slowShards,
+        remoteShards,
+        readers);
+  }
+
   IoClass ioClass() {
     return readers.ioClass();
   }

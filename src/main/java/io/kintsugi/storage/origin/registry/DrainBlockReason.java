@@ -3,6 +3,7 @@ package io.kintsugi.storage.origin.registry;
 import io.kintsugi.common.placement.PoolTopology;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.Policies;
 import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.model.task.RunState;
 import io.kintsugi.contract.origin.CatalogOutageContract.CandidateOrigin;
 import io.kintsugi.contract.origin.CatalogRegistryContract.DrainObstacle;
@@ -90,10 +91,22 @@ final class DrainBlockReason {
     if (domains == 0) {
       return List.of("No other origin is writable: enable one, or add one " + ADD_ORIGIN + ".");
     }
+    var storageClass =
+        request.candidates().stream()
+            .filter(origin -> origin.originId().equals(originId))
+            .map(CandidateOrigin::storageClass)
+            .findFirst()
+            .orElse(StorageClass.STANDARD);
+    var inClass = request.inClass(storageClass);
+    boolean hasBucketLayout =
+        storageClass.equals(StorageClass.STANDARD) && inClass.writableDomains() > 0;
     var sentences = new ArrayList<String>();
     found.obstacles().stream()
         .filter(obstacle -> obstacle.originIds().contains(originId))
-        .forEach(obstacle -> sentences.add(describeObstacle(obstacle, request)));
+        .map(obstacle ->
+            hasBucketLayout ? describeObstacle(obstacle, inClass) : describeClass(storageClass))
+        .distinct()
+        .forEach(sentences::add);
     long missingBytes = found.requiredBytes() - availableBytes(request.candidates());
     if (missingBytes > 0) {
       sentences.add(
@@ -102,10 +115,17 @@ final class DrainBlockReason {
     }
     if (!sentences.isEmpty()) {
       sentences.addFirst(
-          "Origins left that can each take a shard: " + domains + " ('kintsugi origins').");
+          "Origins left that can each take a shard: "
+              + inClass.writableDomains()
+              + " ('kintsugi origins').");
       sentences.add("Alternatively, enable or add origins " + ADD_ORIGIN + ".");
     }
     return sentences;
+  }
+
+  private static String describeClass(String storageClass) {
+    return "The data stays in storage class %s, where too few of them have room: add an origin to the class, narrow its layout, or move its data to another class."
+        .formatted(storageClass);
   }
 
   private static String describeObstacle(DrainObstacle obstacle, FindDrainObstacles request) {

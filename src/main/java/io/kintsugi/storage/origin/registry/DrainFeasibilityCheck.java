@@ -4,7 +4,6 @@ import io.kintsugi.common.placement.OriginRank;
 import io.kintsugi.common.placement.PoolTopology;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.GetPolicies;
-import io.kintsugi.contract.origin.CatalogOutageContract.CandidateOrigin;
 import io.kintsugi.contract.origin.CatalogRegistryContract.Drain;
 import io.kintsugi.contract.origin.CatalogRegistryContract.DrainList;
 import io.kintsugi.contract.origin.CatalogRegistryContract.FindDrainObstacles;
@@ -77,8 +76,8 @@ final class DrainFeasibilityCheck {
     return Future.all(policies, placement)
         .compose(_ -> {
           var origins = registry.shardStates();
-          var topology = PoolTopology.of(origins);
-          var candidates = origins.stream().map(origin -> toCandidate(topology, origin)).toList();
+          var candidates =
+              PoolTopology.toCandidates(origins, OriginRank::acceptsShards, this::availableBytes);
           long bytesLeft = running.stream().mapToLong(Drain::bytesLeft).sum();
           var request =
               new FindDrainObstacles(
@@ -115,9 +114,8 @@ final class DrainFeasibilityCheck {
         .otherwise(poolReasons);
   }
 
-  private CandidateOrigin toCandidate(PoolTopology topology, OriginState origin) {
+  private long availableBytes(OriginState origin) {
     long reserveBytes = registry.require(origin.id()).definition().reserveBytes();
-    return topology.toCandidate(
-        origin, OriginRank.acceptsShards(origin), Math.max(0, origin.freeBytes() - reserveBytes));
+    return Math.max(0, origin.freeBytes() - reserveBytes);
   }
 }

@@ -142,4 +142,30 @@ class PoolImbalanceTest {
     assertThat(imbalance.excess().get("a")).isLessThan(4 * MB);
     assertThat(imbalance.chooseMove(List.of(shard(0, "a")), ORIGINS, 20 * MB, 1)).isNull();
   }
+
+  @Test
+  void eachStorageClassIsLevelledByItself() {
+    var origins =
+        List.of(
+            origin("a", "a", 20 * MB),
+            origin("b", "b", 40 * MB),
+            origin("c", "c", 80 * MB).withStorageClass("fast"),
+            origin("d", "d", 100 * MB).withStorageClass("fast"));
+    var usage =
+        Map.of(
+            "a",
+            new SpaceUsage(80 * MB, 0, 8),
+            "b",
+            new SpaceUsage(60 * MB, 0, 6),
+            "c",
+            new SpaceUsage(20 * MB, 0, 2));
+
+    var imbalance = PoolImbalance.compute(origins, usage, null);
+
+    assertThat(imbalance.excess()).containsOnlyKeys("a", "c");
+    assertThat(imbalance.deficit()).containsOnlyKeys("b", "d");
+    assertThat(imbalance.chooseMove(List.of(shard(0, "a"), shard(1, "b")), origins, MB, 1))
+        .isNull();
+    assertThat(PoolImbalance.compute(origins, usage, "d").excess()).containsOnlyKeys("c");
+  }
 }

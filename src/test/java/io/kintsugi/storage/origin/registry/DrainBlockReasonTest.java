@@ -44,9 +44,9 @@ class DrainBlockReasonTest {
   void directoriesOfOneDiskAreNotCalledFailureDomains() {
     var candidates =
         List.of(
-            new CandidateOrigin("a1", "a1", true, null, "a", "a"),
-            new CandidateOrigin("a2", "a2", true, null, "a", "a"),
-            new CandidateOrigin("b2", "b2", true, null, "b", "b"));
+            new CandidateOrigin("a1", "a1", true, null, "a", "a", "STANDARD"),
+            new CandidateOrigin("a2", "a2", true, null, "a", "a", "STANDARD"),
+            new CandidateOrigin("b2", "b2", true, null, "b", "b", "STANDARD"));
     var sources = List.of("b1");
     var obstacle =
         new DrainObstacle(DrainObstacle.Kind.LAYOUT, "files", new ErasureLayout(2, 2), sources);
