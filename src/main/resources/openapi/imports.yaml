@@ -142,6 +142,12 @@ components:
           items: {type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,254}$"}
         merge: {type: boolean, description: Allows importing into buckets that exist here}
         users: {type: boolean, description: "Also imports MinIO's users, groups, keys and policies"}
+        prefix: {type: string, maxLength: 1024, description: Only the keys that start with this}
+        move:
+          type: boolean
+          description: >-
+            Deletes each version at the source once it is safe here: old versions at once, and current
+            ones during the finish. Needs a confirmed copy of the cluster key
         dry_run: {type: boolean, description: Only counts and reports}
         access_key: {type: string, minLength: 1, maxLength: 256}
         secret_key: {type: string, minLength: 1, maxLength: 1024, description: Stored encrypted and never returned}
@@ -203,6 +209,8 @@ components:
         buckets: {type: array, items: {type: string}, description: Empty for all buckets}
         merge: {type: boolean}
         users: {type: boolean}
+        prefix: {type: string}
+        move: {type: boolean}
         bytes_per_second: {type: integer}
         interval: {type: string}
         searched_drives: {type: array, items: {type: string}, description: Where hidden objects were last looked for}
@@ -255,6 +263,28 @@ components:
                       disk_bytes: {type: integer}
             copied: {type: integer}
             copied_bytes: {type: integer}
+            freed: {type: integer, description: "Versions that all passes of a move have deleted at the source, without the last ones before a crash"}
+            freed_bytes: {type: integer}
+            plan:
+              type: [object, "null"]
+              description: The result of a move's dry run. Space is counted on the disks, with parity
+              properties:
+                fits: {type: boolean}
+                peak_bytes: {type: integer, description: The room that the move needs}
+                room_bytes: {type: [integer, "null"], description: "Free now, without the reserve. Null if there is no known limit"}
+                reserve_bytes: {type: integer, description: What stays free for a MinIO on the same disks}
+                bytes_per_second: {type: integer, description: The rate that the times assume}
+                seconds: {type: integer}
+                buckets:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      bucket: {type: string}
+                      old_bytes: {type: integer}
+                      current_bytes: {type: integer}
+                      locked_bytes: {type: integer, description: What stays at the source too}
+                      unavailable_seconds: {type: integer, description: The time that the finish takes for it}
             updated: {type: integer, description: Versions whose tags or lock were changed}
             deleted: {type: integer}
             left_out_users:
@@ -293,7 +323,7 @@ components:
           type: string
           enum:
             [customer-key, unreadable, corrupt, refused, conflict, different, changed, new-etag,
-             setting, rights, hidden]
+             setting, rights, hidden, locked, no-space]
         error: {type: boolean, description: False for a note}
         bucket: {type: string, description: Empty if the issue concerns no bucket}
         key: {type: [string, "null"]}

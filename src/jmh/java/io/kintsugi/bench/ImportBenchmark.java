@@ -14,7 +14,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 
-/// Compares `kintsugi import` with `mc mirror`, from the same MinIO into the same node.
+/// Compares `kintsugi import`, with and without `--move`, with `mc mirror`, from the same MinIO into the same node.
 ///
 /// The two take turns in going first, and each copy gets a new bucket. The first round warms up the
 /// node and the page cache and is not counted.
@@ -26,6 +26,7 @@ public final class ImportBenchmark {
   private final BenchNode node;
   private final MinioStore minio;
   private final Path directory;
+  private long peakHeapBytes;
 
   private ImportBenchmark(BenchNode node, MinioStore minio, Path directory) {
     this.node = node;
@@ -45,6 +46,7 @@ public final class ImportBenchmark {
     try (var minio = new MinioStore(program, directory.resolve("minio"), 1);
         var node = BenchNode.start(Files.createDirectory(directory.resolve("node")))) {
       var benchmark = new ImportBenchmark(node, minio, directory);
+      node.request("POST", "/admin/cluster-key/confirm", "{}");
       benchmark.compare("small", objects, SMALL_BYTES, rounds);
       benchmark.compare("large", Math.ceilDiv(mib, LARGE_MIB), LARGE_MIB << 20, rounds);
     } finally {
@@ -56,6 +58,7 @@ public final class ImportBenchmark {
     fill(bucket, objects, sizeBytes);
     var ours = new double[rounds + 1];
     var theirs = new double[rounds + 1];
+    var moves = new double[rounds + 1];
     for (int round = 0; round <= rounds; round++) {
       if (round % 2 == 1) {
         ours[round] = runImport(bucket, objects);
@@ -64,6 +67,7 @@ public final class ImportBenchmark {
       if (round % 2 == 0) {
         ours[round] = runImport(bucket, objects);
       }
+      moves[round] = move(bucket + "-move-" + round, objects, sizeBytes, round == 0);
     }
     System.out.printf(
         Locale.ROOT,
@@ -74,6 +78,45 @@ public final class ImportBenchmark {
         median(ours),
         median(theirs),
         median(theirs) / median(ours));
+    System.out.printf(
+        Locale.ROOT,
+        "%d x %d KiB, median of %d: move %.2f s, mc mirror %.2f s, speed ratio %.2f (target 1.0); live heap during a move at most %d MiB%n",
+        objects, sizeBytes >> 10, rounds, median(moves), median(theirs), median(theirs) / median(moves), peakHeapBytes >> 20);
+    peakHeapBytes = 0;
+  }
+
+  /// Returns the seconds from the start of a move until it is finished and the source is empty.
+  ///
+  /// @param samplesHeap whether to measure the live heap, whose collections cost time
+  private double move(String bucket, int objects, int sizeBytes, boolean samplesHeap) throws Exception {
+    fill(bucket, objects, sizeBytes);
+    var body = sourceOf(bucket).put("move", true);
+
+    long startNanos = System.nanoTime();
+    var path = "/api/v1/imports/" + node.request("POST", "/api/v1/imports", body.encode()).path("id").asText();
+    // The finish takes the place of the first pass, which has no old versions to move.
+    var task = node.request("POST", path + "/actions", "{\"action\":\"finish\"}");
+    while (task.path("state").asText().equals("running") && task.path("failed_attempts").asInt() == 0) {
+      TimeUnit.MILLISECONDS.sleep(samplesHeap ? 1_000 : 50);
+      peakHeapBytes = Math.max(peakHeapBytes, samplesHeap ? node.liveHeapBytes() : 0);
+      task = node.request("GET", path, "");
+    }
+    double seconds = (System.nanoTime() - startNanos) / 1e9;
+
+    if (!task.path("state").asText().equals("finished") || task.at("/pass/freed").asInt() != objects) {
+      throw new IllegalStateException("The move is incomplete: " + task);
+    }
+    node.request("DELETE", path, "");
+    mc("rb", "--force", "new/" + bucket, "old/" + bucket);
+    return seconds;
+  }
+
+  private JsonObject sourceOf(String bucket) {
+    return new JsonObject()
+        .put("endpoint", minio.endpoints().getFirst().base().toString())
+        .put("access_key", MinioStore.ACCESS_KEY)
+        .put("secret_key", MinioStore.SECRET_KEY)
+        .put("buckets", List.of(bucket));
   }
 
   private void fill(String bucket, int objects, int sizeBytes) throws Exception {
@@ -103,16 +146,7 @@ public final class ImportBenchmark {
 
   /// Returns the seconds that the first pass takes.
   private double runImport(String bucket, int objects) throws Exception {
-    var body =
-        JsonObject.of(
-            "endpoint",
-            minio.endpoints().getFirst().base().toString(),
-            "access_key",
-            MinioStore.ACCESS_KEY,
-            "secret_key",
-            MinioStore.SECRET_KEY,
-            "buckets",
-            List.of(bucket));
+    var body = sourceOf(bucket);
     long startNanos = System.nanoTime();
     var task = node.request("POST", "/api/v1/imports", body.encode());
     var path = "/api/v1/imports/" + task.path("id").asText();

@@ -44,6 +44,9 @@ public final class CatalogImportContract {
       new RpcMethod<>(
           "catalog.call.import-delete-marker.v1", ImportDeleteMarker.class, ImportedMarker.class);
 
+  public static final RpcMethod<CheckCopies, CheckedCopies> CHECK_COPIES =
+      new RpcMethod<>("catalog.call.check-copies.v1", CheckCopies.class, CheckedCopies.class);
+
   /// A row of `import_task`.
   ///
   /// @param credentials encrypted with the cluster key; null once the import has ended
@@ -216,6 +219,25 @@ public final class CatalogImportContract {
   /// @param customerKey whether it is encrypted with SSE-C
   public record VisibleVersion(
       String id, @Nullable String etag, String attributesDigest, boolean customerKey) {}
+
+  /// Asks which versions are live and have all their shards.
+  ///
+  /// @param versionIds up to 2,000 internal ids
+  /// @param origins the ids of those whose shards count
+  public record CheckCopies(String bucket, List<String> versionIds, List<String> origins) {
+    public CheckCopies {
+      versionIds = List.copyOf(versionIds);
+      origins = List.copyOf(origins);
+    }
+  }
+
+  /// For each version that is live, whether it has the bucket's parity, with every shard durable
+  /// and on an origin of its own, and no known damage.
+  public record CheckedCopies(Map<String, Boolean> redundant) {
+    public CheckedCopies {
+      redundant = Map.copyOf(redundant);
+    }
+  }
 
   /// Adds a delete marker with [ImportAttributes]. Fails like the commit of an imported version.
   public record ImportDeleteMarker(String bucket, String key, Map<String, String> attributes) {

@@ -133,7 +133,11 @@ public final class ImportContract {
     /// A user or key of MinIO has other rights here.
     RIGHTS(false),
     /// Objects that MinIO does not list were not looked for, or were found without their history.
-    HIDDEN(false);
+    HIDDEN(false),
+    /// A move has copied the version, but Object Lock keeps it at the source too.
+    LOCKED(false),
+    /// A move would run out of space.
+    NO_SPACE(true);
 
     private final boolean error;
 
@@ -153,6 +157,8 @@ public final class ImportContract {
   /// @param buckets empty for all buckets
   /// @param merge whether buckets that exist here may be imported into
   /// @param users whether to import MinIO's users, groups, keys and policies too
+  /// @param prefix limits each bucket to the keys that start with it; may be empty
+  /// @param move whether versions are deleted at the source once they are safe here
   public record ImportSource(
       String endpoint,
       String region,
@@ -160,9 +166,23 @@ public final class ImportContract {
       @Nullable String caCertificates,
       List<String> buckets,
       boolean merge,
-      boolean users) {
+      boolean users,
+      String prefix,
+      boolean move) {
     public ImportSource {
       buckets = List.copyOf(buckets);
+    }
+
+    /// Describes a source whose buckets are copied whole.
+    public ImportSource(
+        String endpoint,
+        String region,
+        boolean pathStyle,
+        @Nullable String caCertificates,
+        List<String> buckets,
+        boolean merge,
+        boolean users) {
+      this(endpoint, region, pathStyle, caCertificates, buckets, merge, users, "", false);
     }
   }
 
@@ -281,6 +301,7 @@ public final class ImportContract {
   /// @param listingGaps null unless the source has turned out to be MinIO
   /// @param deletions by bucket, of this pass and earlier ones, while some may still be retained
   /// @param leftOutUsers null unless a pass has read the users that the import is to bring
+  /// @param move null unless the import is a move
   public record PassReport(
       int number,
       ImportStep kind,
@@ -300,11 +321,46 @@ public final class ImportContract {
       @Nullable LossSurvey survey,
       @Nullable ListingGaps listingGaps,
       @Nullable Map<String, DeletedCopies> deletions,
-      @Nullable LeftOutUsers leftOutUsers) {
+      @Nullable LeftOutUsers leftOutUsers,
+      @Nullable MoveReport move) {
     public PassReport {
       issues = List.copyOf(issues);
     }
   }
+
+  /// What all passes of a move have deleted at the source. A crash loses the last seconds' counts.
+  ///
+  /// @param plan null except after a dry run
+  public record MoveReport(long freedVersions, long freedBytes, @Nullable MovePlan plan) {}
+
+  /// How a move would go. Space is counted on the disks, with parity.
+  ///
+  /// @param peakBytes the most that the move adds to the disks at any time, if it copies no further
+  ///   ahead than it must
+  /// @param roomBytes what it may use now; null if there is no known limit
+  /// @param reserveBytes what it leaves free for a source on the same disks
+  /// @param bytesPerSecond the rate that the times assume
+  public record MovePlan(
+      long peakBytes,
+      @Nullable Long roomBytes,
+      long reserveBytes,
+      long bytesPerSecond,
+      long seconds,
+      List<BucketMovePlan> buckets) {
+    public MovePlan {
+      buckets = List.copyOf(buckets);
+    }
+
+    public long missingBytes() {
+      return roomBytes == null ? 0 : Math.max(0, peakBytes - roomBytes);
+    }
+  }
+
+  /// The sizes of a bucket's versions, and the time that the finish takes for it.
+  ///
+  /// @param lockedBytes the part of the old and current versions that stays at the source too
+  public record BucketMovePlan(
+      String bucket, long oldBytes, long currentBytes, long lockedBytes, long unavailableSeconds) {}
 
   /// The users and keys that are not here as they are at the source.
   ///

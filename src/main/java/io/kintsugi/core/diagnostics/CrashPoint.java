@@ -216,6 +216,15 @@ public enum CrashPoint {
   SITE_FEED_STORED,
   /// A replica has copied a key, which is still in its backlog.
   SITE_KEY_COPIED,
+  /// An import that moves has read a batch of copies back, but not compared their metadata.
+  IMPORT_READ_BACK,
+  /// An import that moves is about to delete a batch of versions at the source.
+  IMPORT_RELEASING,
+  /// The source has deleted a batch of moved versions; they are not counted.
+  IMPORT_RELEASED,
+  /// An import that moves has enabled versioning at the source, and deleted nothing since.
+  IMPORT_FROZEN,
+
   /// A tree file is flushed on all target origins but not visible.
   TREE_SEALED,
   /// A tree write intent is recorded; no replica has its final name.

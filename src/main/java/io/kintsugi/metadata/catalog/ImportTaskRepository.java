@@ -2,6 +2,7 @@ package io.kintsugi.metadata.catalog;
 
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
+import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.contract.importer.CatalogImportContract;
 import io.kintsugi.contract.importer.CatalogImportContract.BucketClaim;
@@ -45,8 +46,9 @@ final class ImportTaskRepository {
       """
       INSERT INTO import_task (id, endpoint, region, path_style, ca_certificates, buckets, merges,
                                bytes_per_second, interval_millis, credentials, state, steps, pass,
-                               error, created, progress, users, hidden_keys)
-      VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18)
+                               error, created, progress, users, hidden_keys, key_prefix, moves)
+      VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18,
+        $19, $20)
       ON CONFLICT (id) DO UPDATE SET bytes_per_second = $8, interval_millis = $9,
         credentials = $10, state = $11, steps = $12, pass = $13, error = $14, progress = $16,
         hidden_keys = $18
@@ -91,7 +93,9 @@ final class ImportTaskRepository {
             row.getString("ca_certificates"),
             List.of(row.getArrayOfStrings("buckets")),
             row.getBoolean("merges"),
-            row.getBoolean("users")),
+            row.getBoolean("users"),
+            requireNonNullElse(row.getString("key_prefix"), ""),
+            Boolean.TRUE.equals(row.getBoolean("moves"))),
         new ImportPace(row.getLong("bytes_per_second"), row.getLong("interval_millis")),
         row.getString("credentials"),
         row.getValue("hidden_keys") == null
@@ -134,7 +138,9 @@ final class ImportTaskRepository {
                     row.created().atOffset(ZoneOffset.UTC),
                     row.progress(),
                     source.users(),
-                    row.hiddenKeys() == null ? null : JsonCodec.encodeToString(row.hiddenKeys()))
+                    row.hiddenKeys() == null ? null : JsonCodec.encodeToString(row.hiddenKeys()),
+                    source.prefix(),
+                    source.move())
                 .compose(rows ->
                     row.state() == ImportState.FINISHED
                         ? Database.run(

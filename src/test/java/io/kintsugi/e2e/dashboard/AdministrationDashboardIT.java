@@ -304,6 +304,19 @@ class AdministrationDashboardIT extends DashboardFixture {
     var job = admin("GET", "/api/v1/imports/import-1", null);
     assertThat(job.getJsonArray("buckets")).containsExactly("private");
     assertThat(job.getLong("bytes_per_second")).isEqualTo(5_000_000);
+
+    open("import");
+    browser.click("New import");
+    browser.type("[name=endpoint]", node.s3Url());
+    browser.type("[name=access_key]", key.getString("access_key"));
+    browser.type("[name=secret_key]", key.getString("secret_key"));
+    browser.type("[name=prefix]", "2026/");
+    click("//dialog//input[@name='move']");
+    click("//dialog//input[@name='merge']");
+    submit("Start dry run");
+    browser.awaitText("#plan", "It fits");
+    browser.awaitText("#import", "2026/");
+    browser.assertAccessible();
   }
 
   @Test

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.core.exception.SdkException;
 
-/// Follows `docs/how-to/move-on-one-machine.md` from a real MinIO to a node on the same port, while
+/// Follows `docs/how-to/migrate-from-minio.md` from a real MinIO to a node on the same port, while
 /// an application keeps writing, and prints how long that could not write.
 @ExtendWith(NodeLogs.class)
 @Tag("long")

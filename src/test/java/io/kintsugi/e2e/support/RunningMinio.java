@@ -10,22 +10,33 @@ import java.net.ServerSocket;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 
-/// A real MinIO with one drive. Needs `minio` and MinIO's `mc` on the PATH.
+/// A real MinIO. Needs `minio` and MinIO's `mc` on the PATH.
 public final class RunningMinio implements AutoCloseable {
   public static final String ROOT = "minio-root";
 
   private final Path work;
   private final String url;
+  private final List<String> commandPrefix;
+  private final List<Path> drives;
   private Process process;
 
+  /// Starts one with a single drive.
   public RunningMinio(Path work) throws IOException {
+    this(work, List.of(), List.of(work.resolve("minio")));
+  }
+
+  /// Starts one through a wrapper command, such as `nsenter`.
+  public RunningMinio(Path work, List<String> commandPrefix, List<Path> drives) throws IOException {
     this.work = work;
+    this.commandPrefix = commandPrefix;
+    this.drives = drives;
     url = "http://127.0.0.1:" + freePort();
     process = launch();
   }
@@ -107,15 +118,12 @@ public final class RunningMinio implements AutoCloseable {
   }
 
   private Process launch() throws IOException {
+    var command = new ArrayList<>(commandPrefix);
+    command.addAll(List.of("minio", "server", "--address", URI.create(url).getAuthority()));
+    command.addAll(List.of("--certs-dir", work.resolve("certs").toString()));
+    drives.forEach(drive -> command.add(drive.toString()));
     var builder =
-        new ProcessBuilder(
-                "minio",
-                "server",
-                "--address",
-                URI.create(url).getAuthority(),
-                "--certs-dir",
-                work.resolve("certs").toString(),
-                drive().toString())
+        new ProcessBuilder(command)
             .redirectErrorStream(true)
             .redirectOutput(work.resolve("minio.log").toFile());
     builder
@@ -146,7 +154,7 @@ public final class RunningMinio implements AutoCloseable {
   }
 
   public Path drive() {
-    return work.resolve("minio");
+    return drives.getFirst();
   }
 
   public String run(String script) throws Exception {

@@ -20,6 +20,10 @@ public final class ImportAttributes {
   /// marks a version that an operator has kept after the source lost it.
   public static final String SOURCE = PREFIX + "source";
 
+  /// The suffix of the [#SOURCE] of a version that a move may have deleted there. No import takes
+  /// its absence at the source for a deletion.
+  public static final String MOVED_SUFFIX = ":moved";
+
   /// The [#SOURCE] of what site replication writes. That of an import never starts with it.
   public static final String SITE_SOURCE = "site";
 

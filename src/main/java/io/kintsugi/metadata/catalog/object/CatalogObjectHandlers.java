@@ -53,6 +53,7 @@ public final class CatalogObjectHandlers {
     var imported = new ImportedVersionRepository(databases.general(), dispatcher.env());
     dispatcher.handle(CatalogImportContract.LIST_KEYS, CHECK_FENCE, imported::listKeys);
     dispatcher.handle(CatalogImportContract.GET_KEY_HISTORIES, CHECK_FENCE, imported::getHistories);
+    dispatcher.handle(CatalogImportContract.CHECK_COPIES, CHECK_FENCE, imported::checkCopies);
     dispatcher.handle(
         CatalogImportContract.IMPORT_DELETE_MARKER, JOURNAL_SYNC, imported::addMarker);
     var histories = new SiteHistoryQuery(databases.general(), dispatcher.env());

@@ -1,6 +1,8 @@
 package io.kintsugi.metadata.catalog.object;
 
 import io.kintsugi.contract.importer.CatalogImportContract;
+import io.kintsugi.contract.importer.CatalogImportContract.CheckCopies;
+import io.kintsugi.contract.importer.CatalogImportContract.CheckedCopies;
 import io.kintsugi.contract.importer.CatalogImportContract.GetKeyHistories;
 import io.kintsugi.contract.importer.CatalogImportContract.ImportDeleteMarker;
 import io.kintsugi.contract.importer.CatalogImportContract.ImportedMarker;
@@ -33,6 +35,8 @@ import java.time.temporal.ChronoUnit;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
+import java.util.stream.Collectors;
 
 /// Reads the histories of keys for an import, and adds its delete markers.
 final class ImportedVersionRepository {
@@ -63,6 +67,24 @@ final class ImportedVersionRepository {
        WHERE require_history((SELECT bucket_id FROM bucket WHERE name = $1), u.key, $3)
        LIMIT $3) h
        WHERE total_bytes - row_bytes <= $4
+      """;
+
+  private static final String COPIES =
+      """
+      SELECT v.version_id, NOT EXISTS (
+          SELECT FROM owned_segments(ARRAY[coalesce(v.data_id, v.version_id)]) w(id),
+            LATERAL (SELECT * FROM segment WHERE write_id = w.id OFFSET 0) s
+           WHERE s.live AND (s.m < b.m
+             OR s.k + s.m > (
+               SELECT least(count(DISTINCT l.shard_index), count(DISTINCT l.origin_id))
+                 FROM location l JOIN origin o USING (origin_id)
+                WHERE l.write_id = s.write_id AND l.state = 'durable' AND o.state = 'ready'
+                  AND o.incarnation = l.origin_incarnation AND l.origin_id = ANY($3::text[]))
+             OR EXISTS (SELECT FROM heal_task t JOIN heal_damage USING (task_id)
+                         WHERE t.write_id = s.write_id AND t.state = 'open' OFFSET 0)))
+        FROM bucket b, unnest($2::uuid[]) u(id),
+          LATERAL (SELECT * FROM version WHERE version_id = u.id OFFSET 0) v
+       WHERE b.name = $1 AND v.bucket_id = b.bucket_id AND v.deleted_seq IS NULL
       """;
 
   private final Database db;
@@ -123,6 +145,18 @@ final class ImportedVersionRepository {
             ObjectRowMapper.toVersionRef(row).etag(),
             ImportAttributes.digestOf(attributes, SiteFeedContract.COPIED_ATTRIBUTES),
             row.getBoolean("customer_key")));
+  }
+
+  Future<CheckedCopies> checkCopies(CheckCopies request) {
+    CatalogErrors.requireAtMost(MAX_KEYS, request.versionIds(), "versions");
+    var ids = request.versionIds().stream().map(SqlIds::uuid).toArray(UUID[]::new);
+    return db.query(COPIES, request.bucket(), ids, request.origins().toArray(String[]::new))
+        .map(rows ->
+            new CheckedCopies(
+                rows.stream()
+                    .collect(
+                        Collectors.toMap(
+                            row -> SqlIds.hex(row.getUUID(0)), row -> row.getBoolean(1)))));
   }
 
   Future<ImportedMarker> addMarker(ImportDeleteMarker request) {

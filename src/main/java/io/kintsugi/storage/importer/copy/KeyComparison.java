@@ -3,6 +3,7 @@ package io.kintsugi.storage.importer.copy;
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.importer.ImportContract.LossSurvey;
 import io.kintsugi.contract.importer.ImportContract.LostKeyRange;
+import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.core.Pure;
 import io.kintsugi.storage.importer.source.SourceVersion;
 import java.time.Instant;
@@ -61,6 +62,9 @@ public record KeyComparison(
     var kept = new ArrayList<LocalVersion>();
     var foreign = new ArrayList<LocalVersion>();
     var order = new ArrayList<Integer>();
+    // A delete marker that an import has copied cannot be marked when a move takes it over.
+    var movedMark = sourceId + ImportAttributes.MOVED_SUFFIX;
+    boolean moved = local.stream().anyMatch(version -> movedMark.equals(version.source()));
     for (var version : local) {
       var index = indexes.get(SourceVersion.idOf(version));
       var mark = Objects.requireNonNullElse(version.source(), "");
@@ -74,7 +78,9 @@ public record KeyComparison(
         (rewritten ? obsolete : kept).add(version);
       } else if (mark.equals(sourceId)) {
         boolean hidesKept =
-            version.etag() == null && index == null && !kept.isEmpty() && copies.isEmpty();
+            version.etag() == null
+                && index == null
+                && (moved || (!kept.isEmpty() && copies.isEmpty()));
         (hidesKept ? kept : obsolete).add(version);
       } else {
         foreign.add(version);

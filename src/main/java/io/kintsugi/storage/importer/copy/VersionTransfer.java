@@ -73,7 +73,7 @@ public final class VersionTransfer {
   /// Makes the version the current one of its key, and returns its internal id.
   ///
   /// @param predecessor the internal id of the key's current version, or null if it has none
-  Future<String> copy(@Nullable String predecessor) {
+  public Future<String> copy(@Nullable String predecessor) {
     var identity = new HashMap<String, String>();
     identity.put(ImportAttributes.ID, version.id());
     identity.put(ImportAttributes.SOURCE, context.sourceId());

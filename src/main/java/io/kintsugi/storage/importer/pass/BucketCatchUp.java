@@ -43,6 +43,7 @@ final class BucketCatchUp implements CopyListener {
   private static final int MAX_REMEMBERED_VERSIONS = 5_000;
 
   private final PassContext pass;
+  private final SpaceReserve reserve;
   private final String name;
   private final String initialIdentity;
   private final Supplier<Future<String>> identityReader;
@@ -72,11 +73,13 @@ final class BucketCatchUp implements CopyListener {
   /// @param resumed whether an earlier attempt has surveyed some of the keys
   BucketCatchUp(
       PassContext pass,
+      SpaceReserve reserve,
       String name,
       String initialIdentity,
       Supplier<Future<String>> identityReader,
       boolean resumed) {
     this.pass = pass;
+    this.reserve = reserve;
     this.name = name;
     this.initialIdentity = initialIdentity;
     this.identityReader = identityReader;
@@ -170,11 +173,20 @@ final class BucketCatchUp implements CopyListener {
       boolean counts) {
     var comparison = KeyComparison.of(source, local, pass.sourceId());
     var spared = comparison.losses();
+    long missingBytes =
+        source.stream()
+            .filter(version -> comparison.copyOf(version) == null)
+            .mapToLong(SourceVersion::sizeBytes)
+            .sum();
     Supplier<Future<Void>> follow =
         () ->
-            new KeySynchronizer(bucket, key, source, local, spared.keySet(), new ImportRules())
-                .run()
-                .mapEmpty();
+            reserve.withRoom(
+                comparison.foreign().isEmpty() ? missingBytes : 0,
+                () ->
+                    new KeySynchronizer(
+                            bucket, key, source, local, spared.keySet(), new ImportRules())
+                        .run()
+                        .mapEmpty());
     if (phase() == Phase.SURVEYING) {
       return survey(key, comparison, spared, counts).compose(_ -> follow.get());
     }

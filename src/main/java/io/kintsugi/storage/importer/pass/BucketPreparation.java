@@ -24,6 +24,7 @@ import io.kintsugi.contract.importer.CatalogImportContract.SaveBucketClaim;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.ReplicationContract;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
+import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionContract.GetRetentionPolicy;
@@ -75,6 +76,9 @@ final class BucketPreparation {
   /// Replaces the digest of a setting that is not followed until both sides agree again.
   private static final String KEPT = "kept";
 
+  /// The claim's entry for the versioning that the source gets back after a move has enabled it.
+  private static final String SOURCE_VERSIONING = "source-versioning";
+
   private final PassContext pass;
   private final String name;
   private final SourceBucket source;
@@ -88,6 +92,7 @@ final class BucketPreparation {
   private @Nullable BucketClaim claim;
   private @Nullable String pendingQuota;
   private @Nullable String pendingLifecycle;
+  private @Nullable String pendingPolicy;
 
   /// The source may then be the replica, which still has the settings of whoever emptied the
   /// bucket.
@@ -298,6 +303,9 @@ final class BucketPreparation {
 
   private Future<?> apply(Map.Entry<String, String> setting) {
     var subject = setting.getKey();
+    if (subject.equals(SourceSettingsReader.VERSIONING) && sourceVersioning() != null) {
+      return Future.succeededFuture();
+    }
     if (subject.equals(SourceSettingsReader.QUOTA)
         && bucket != null
         && !setting.getValue().isEmpty()
@@ -325,6 +333,13 @@ final class BucketPreparation {
                 ImportIssueCode.SETTING,
                 "quota: Finishing the import sets it to " + setting.getValue() + " bytes."));
       }
+    } else if (subject.equals(BucketDocumentKind.POLICY.storedName())
+        && pass.row().source().move()
+        && !(pass.isFinishing() && pass.kind().compares())) {
+      pendingPolicy = setting.getValue();
+      return pass.writes()
+          ? addRestrictions(subject, setting.getValue())
+          : Future.succeededFuture();
     } else if (pass.kind().compares()) {
       issues.add(Map.entry(ImportIssueCode.DIFFERENT, subject + ": It differs from the source's."));
     } else if (subject.equals(LIFECYCLE) && catchUp.policy().hold() != null) {
@@ -428,6 +443,35 @@ final class BucketPreparation {
                   ChangeRetentionPolicy.ofBucket(name, List.of()))
               .map(new BucketClaim(name, claim.importId(), claim.bucketCreated(), settings, false));
         });
+  }
+
+  /// Returns null in a dry run for a bucket that does not exist yet.
+  @Nullable ErasureLayout layout() {
+    return bucket == null ? null : bucket.layout();
+  }
+
+  boolean isVersionedHere() {
+    return !local.getOrDefault(SourceSettingsReader.VERSIONING, "").isEmpty();
+  }
+
+  /// Returns the document of [#rememberSourceVersioning], or null.
+  @Nullable String sourceVersioning() {
+    return imported.get(SOURCE_VERSIONING);
+  }
+
+  /// Stops following the source's versioning, because a move is about to change it.
+  Future<Void> rememberSourceVersioning(String document) {
+    imported.putIfAbsent(SOURCE_VERSIONING, document);
+    return saveClaim();
+  }
+
+  /// Adds what the policy allows once a move is complete. Until then an old version can be the
+  /// newest one here, and must not be published.
+  Future<?> applyGrants() {
+    var policy = pendingPolicy;
+    return policy == null
+        ? Future.succeededFuture()
+        : follow(BucketDocumentKind.POLICY.storedName(), policy).compose(_ -> saveClaim());
   }
 
   /// Sets the quota after the last copies, since MinIO lets a bucket exceed it.

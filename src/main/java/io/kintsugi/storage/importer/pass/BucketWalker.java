@@ -31,6 +31,10 @@ import org.jspecify.annotations.Nullable;
 /// Visits every key of a bucket that exists at the source or here, one page of the listing at a
 /// time.
 final class BucketWalker {
+  static final String TOO_LONG =
+      "The key has more than %s versions, or their names and tags are too large together."
+          .formatted(CatalogImportContract.MAX_VERSIONS);
+
   private static final int CONCURRENT_KEYS = 32;
   private static final int PAGE_KEYS = 1_000;
   private static final int MAX_PLANS = 3;
@@ -70,8 +74,12 @@ final class BucketWalker {
     cursor = startKey;
     var prefix = bucket.name() + "/";
     pass.row().lastSearch().names().stream()
-        .filter(name -> name.startsWith(prefix))
+        .filter(name -> name.startsWith(prefix + keyPrefix()))
         .forEach(name -> named.add(name.substring(prefix.length())));
+  }
+
+  private String keyPrefix() {
+    return pass.row().source().prefix();
   }
 
   private Future<SourceDocuments.ListingPage> list(@Nullable Map<String, String> next) {
@@ -120,21 +128,33 @@ final class BucketWalker {
 
   /// Visits the keys in the range of a page that exist only here.
   private Future<Void> visitUnlisted(Set<String> listed, @Nullable String through) {
-    String[] after = {cursor};
+    var prefix = keyPrefix();
+    String[] after = {Utf8Order.isBefore(cursor, prefix) ? keyBefore(prefix) : cursor};
+    var bound = through == null && !prefix.isEmpty() ? Utf8Order.prefixUpperBound(prefix) : through;
     return SequentialFutures.repeat(() ->
         pass.retry(() ->
                 pass.request(
                     CatalogImportContract.LIST_KEYS,
-                    new ListKeys(bucket.name(), after[0], through, PAGE_KEYS)))
+                    new ListKeys(bucket.name(), after[0], bound, PAGE_KEYS)))
             .compose(page -> {
               var keys = page.keys();
               if (keys.isEmpty()) {
                 return Future.succeededFuture(false);
               }
               after[0] = keys.getLast();
-              var unlisted = keys.stream().filter(key -> !listed.contains(key)).toList();
+              var unlisted =
+                  keys.stream()
+                      .filter(key -> key.startsWith(prefix) && !listed.contains(key))
+                      .toList();
               return visitKeys(unlisted, Map.of()).map(keys.size() == PAGE_KEYS);
             }));
+  }
+
+  /// Returns a text that sorts shortly before all keys with the prefix.
+  private static String keyBefore(String prefix) {
+    int last = prefix.codePointBefore(prefix.length());
+    var head = prefix.substring(0, prefix.length() - Character.charCount(last));
+    return last > 1 && last < Character.MIN_SURROGATE ? head + (char) (last - 1) + '\uffff' : head;
   }
 
   Future<Void> visitKeys(List<String> keys, Map<String, List<SourceVersion>> source) {
@@ -206,10 +226,7 @@ final class BucketWalker {
   }
 
   private void reportTooLong(String key) {
-    var message =
-        "The key has more than %s versions, or their names and tags are too large together."
-            .formatted(CatalogImportContract.MAX_VERSIONS);
-    bucket.report(ImportIssueCode.REFUSED, key, null, message);
+    bucket.report(ImportIssueCode.REFUSED, key, null, TOO_LONG);
   }
 
   private Future<KeyHistories> loadHistories(List<String> keys) {

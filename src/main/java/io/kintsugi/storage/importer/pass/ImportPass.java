@@ -3,8 +3,6 @@ package io.kintsugi.storage.importer.pass;
 import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
-import io.kintsugi.common.capacity.BucketLayout;
-import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.importer.CatalogImportContract;
@@ -16,8 +14,6 @@ import io.kintsugi.contract.importer.ImportContract.ImportStep;
 import io.kintsugi.contract.importer.ImportContract.PassReport;
 import io.kintsugi.contract.importer.ImportContract.SourceCredentials;
 import io.kintsugi.contract.importer.ImportContract.SourceTotals;
-import io.kintsugi.contract.origin.OriginCapacityContract;
-import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
 import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -43,6 +39,11 @@ import org.jspecify.annotations.Nullable;
 
 /// One attempt at a pass over all buckets of an import, from its last checkpoint.
 final class ImportPass {
+  /// What a pass does with a bucket whose settings are up to date.
+  interface BucketWork {
+    Future<?> run(BucketContext bucket, BucketPreparation preparation, BucketCatchUp catchUp);
+  }
+
   private final PassContext pass;
   private final SourceConnector connector;
   private final PassReport start;
@@ -64,7 +65,8 @@ final class ImportPass {
           var credentials = credentials();
           var minio = new MinioSource(pass, connector.openServer(source, credentials));
           pass.tally().setBucketsTotal(names.size());
-          if (start.totals() == null) {
+          if (start.totals() == null
+              || (source.move() && pass.isFinishing() && start.bucket() == null)) {
             countVersions(names);
           }
           var first = requireNonNullElse(start.bucket(), "");
@@ -73,9 +75,17 @@ final class ImportPass {
                   .filter(i -> names.get(i).compareTo(first) >= 0)
                   .boxed()
                   .toList();
-          return measurePool()
-              .compose(_ ->
-                  SequentialFutures.forEach(remaining, i -> visitBucket(names.get(i), i, minio)))
+          var reserve = new SpaceReserve(pass, minio);
+          Future<?> visited =
+              source.move()
+                  ? new MovePass(
+                          pass,
+                          minio,
+                          reserve,
+                          (name, work) -> visitBucket(name, false, minio, reserve, work))
+                      .run(names, remaining)
+                  : copyBuckets(names, remaining, minio, reserve);
+          return visited
               .compose(_ -> noteVanishedBuckets(Set.copyOf(names)))
               .compose(_ -> {
                 reportHiddenObjects(Set.copyOf(names));
@@ -193,41 +203,63 @@ final class ImportPass {
         .onSuccess(_ -> pass.tally().setTotals(new SourceTotals(sizes.getCount(), sizes.getSum())));
   }
 
-  private Future<?> measurePool() {
+  private Future<?> copyBuckets(
+      List<String> names, List<Integer> remaining, MinioSource minio, SpaceReserve reserve) {
+    return estimateSpace(reserve)
+        .compose(_ ->
+            SequentialFutures.forEach(remaining, i -> copyBucket(names.get(i), i, minio, reserve)))
+        // Only now is it known whether the source is MinIO.
+        .compose(_ -> estimateSpace(reserve).mapEmpty());
+  }
+
+  private Future<?> estimateSpace(SpaceReserve reserve) {
     if (pass.kind() != ImportStep.DRY_RUN) {
       return Future.succeededFuture();
     }
-    return pass.request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace())
-        .onSuccess(space -> {
-          var pool = new PoolCapacity(space);
-          var layout = pool.defaultLayout();
-          double freeBytes =
-              pool.free(new BucketLayout(layout, BucketLayout.Kind.DEGRADE)).usableBytes()
-                  / layout.k()
-                  * (layout.k() + layout.m());
+    return reserve
+        .survey()
+        .onSuccess(pool -> {
+          long freeBytes = Math.min(pool.freeBytes(), pool.shared().roomBytes());
           pass.tally()
               .estimateSpace(
-                  layout, Double.isFinite(freeBytes) ? Long.valueOf((long) freeBytes) : null);
+                  pool.layout(), freeBytes == Long.MAX_VALUE ? null : Long.valueOf(freeBytes));
         });
   }
 
-  private Future<?> visitBucket(String name, int bucketsDone, MinioSource minio) {
+  private Future<?> copyBucket(
+      String name, int bucketsDone, MinioSource minio, SpaceReserve reserve) {
     var afterKey = name.equals(start.bucket()) ? start.afterKey() : null;
     return pass.advance(bucketsDone, name, afterKey)
-        .compose(_ -> {
-          var source = open(name);
+        .compose(_ ->
+            visitBucket(
+                name,
+                afterKey != null,
+                minio,
+                reserve,
+                (bucket, preparation, catchUp) ->
+                    walk(bucket, catchUp, bucketsDone, afterKey, minio.isDetected())
+                        .compose(_ -> preparation.settleLifecycle().mapEmpty())
+                        .compose(_ -> preparation.saveClaim())
+                        .compose(_ -> preparation.applyQuota().mapEmpty())));
+  }
+
+  /// Prepares a bucket for the work, and reports a failure that concerns only this bucket.
+  private Future<?> visitBucket(
+      String name, boolean resumed, MinioSource minio, SpaceReserve reserve, BucketWork work) {
+    return Future.succeededFuture(name)
+        .map(this::open)
+        .compose(source -> {
           var identity = identities.getOrDefault(name, "");
           var catchUp =
-              new BucketCatchUp(pass, name, identity, () -> readIdentity(name), afterKey != null);
+              new BucketCatchUp(pass, reserve, name, identity, () -> readIdentity(name), resumed);
           var preparation = new BucketPreparation(pass, name, source, minio, catchUp);
           var visited =
               preparation
-                  .run(afterKey == null)
-                  .compose(
-                      bucket -> walk(bucket, catchUp, bucketsDone, afterKey, minio.isDetected()))
-                  .compose(_ -> preparation.settleLifecycle().mapEmpty())
-                  .compose(_ -> preparation.saveClaim())
-                  .compose(_ -> preparation.applyQuota().mapEmpty());
+                  .run(!resumed)
+                  .compose(bucket -> {
+                    reserve.useLayout(preparation.layout());
+                    return work.run(bucket, preparation, catchUp).mapEmpty();
+                  });
           return pass.stoppable(visited, source::close).andThen(_ -> source.close());
         })
         .recover(cause -> {

@@ -1,5 +1,6 @@
 package io.kintsugi.storage.importer.pass;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.lease.LeaseTerm;
@@ -50,6 +51,7 @@ public final class ImportRequestHandler {
   private static final int MAX_IMPORTS = 50;
   private static final int MAX_NAMES_IN_ERROR = 10;
   private static final int MAX_PROBED_BUCKETS = 20;
+  private static final int MAX_PREFIX_BYTES = 1_024;
   private static final long MIN_BYTES_PER_SECOND = 64 << 10;
   private static final Duration MIN_INTERVAL = Duration.ofSeconds(5);
 
@@ -95,7 +97,9 @@ public final class ImportRequestHandler {
 
   private Future<ImportStatus> start(StartImport request) {
     requireValid(request.pace());
-    return checkSource(request.source(), request.credentials())
+    requireValidPrefix(request.source().prefix());
+    return requireSavedKey(request)
+        .compose(_ -> checkSource(request.source(), request.credentials()))
         .compose(names ->
             scheduler.exclusively(() ->
                 (request.dryRun()
@@ -108,6 +112,29 @@ public final class ImportRequestHandler {
           scheduler.wake(row.id());
           return scheduler.statusOf(row);
         });
+  }
+
+  private static void requireValidPrefix(String prefix) {
+    var errors = new ValidationErrors();
+    errors.check(
+        prefix.indexOf('\0') < 0
+            && UTF_8.newEncoder().canEncode(prefix)
+            && prefix.getBytes(UTF_8).length <= MAX_PREFIX_BYTES,
+        "prefix",
+        "must be text of at most 1024 bytes, without NUL");
+    errors.throwIfAny();
+  }
+
+  private Future<?> requireSavedKey(StartImport request) {
+    return !request.source().move() || request.dryRun()
+        ? Future.succeededFuture()
+        : MoveGuard.isKeySaved(term)
+            .compose(saved ->
+                saved
+                    ? Future.succeededFuture()
+                    : Future.failedFuture(
+                        KintsugiException.conflict(
+                            "Cannot start the move. " + MoveGuard.KEY_NOT_SAVED)));
   }
 
   public static void requireValid(ImportPace pace) {
@@ -354,7 +381,8 @@ public final class ImportRequestHandler {
         // The catch-up replaces the running pass, which may be a long verification.
         scheduler.stop(row);
       }
-      return scheduler.save(next);
+      boolean replaces = row.source().move() && next.pass() != row.pass();
+      return scheduler.save(replaces ? scheduler.stop(next) : next);
     }
     var stopped = scheduler.stop(next);
     return scheduler

@@ -303,6 +303,8 @@ public final class ImportScheduler {
       reason = interruption.reason();
     } else if (running && pass == null && active != null) {
       reason = "It waits for the pass of " + active.row().id() + ".";
+    } else if (running && pass != null && pass.waitReason() != null) {
+      reason = pass.waitReason();
     }
     if (reason != null && ImportTransitions.isForced(row)) {
       reason +=

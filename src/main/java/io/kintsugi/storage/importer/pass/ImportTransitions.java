@@ -68,9 +68,10 @@ final class ImportTransitions {
     };
   }
 
-  /// A running pass may have missed what the caller has in mind, so the steps follow it.
+  /// A running pass may have missed what the caller has in mind, so the steps follow it. That of a
+  /// move may be waiting for space that only the finish frees, and is replaced.
   private static ImportRow enqueue(ImportRow row, List<ImportStep> steps) {
-    if (row.state() != ImportState.RUNNING) {
+    if (row.state() != ImportState.RUNNING || row.source().move()) {
       return with(row, ImportState.RUNNING, steps, row.pass() + 1, null);
     }
     var queued = Stream.concat(Stream.of(row.steps().getFirst()), steps.stream()).toList();
@@ -78,7 +79,10 @@ final class ImportTransitions {
   }
 
   static ImportRow finishWithoutSource(ImportRow row) {
-    var reason = "The source was unreachable, so what was written after the last pass is missing.";
+    var reason =
+        row.source().move()
+            ? "The source was unreachable, so current versions may be missing, and old ones may have taken their place."
+            : "The source was unreachable, so what was written after the last pass is missing.";
     return with(row, ImportState.FINISHED, List.of(), row.pass(), reason);
   }
 
@@ -93,12 +97,22 @@ final class ImportTransitions {
     }
     var rest = row.steps().subList(1, row.steps().size());
     long errors = report.counts().errors();
-    if (report.kind().compares() && errors > 0) {
-      var error = "The verification failed with " + errors + (errors == 1 ? " error." : " errors.");
+    // A verification could not tell why a move has left something behind.
+    boolean cutOver =
+        row.source().move()
+            && report.kind() == ImportStep.COPY
+            && !isForced(row)
+            && rest.contains(ImportStep.FINISH);
+    if ((report.kind().compares() || cutOver) && errors > 0) {
+      var error =
+          (cutOver ? "The finish" : "The verification")
+              + " failed with "
+              + errors
+              + (errors == 1 ? " error." : " errors.");
       if (rest.isEmpty()) {
         return with(row, ImportState.IDLE, rest, row.pass(), error);
       }
-      if (rest.getFirst() == ImportStep.FINISH) {
+      if (cutOver || rest.getFirst() == ImportStep.FINISH) {
         // The next automatic pass would replace the report before anybody has read it.
         var manual =
             withSettings(

@@ -1,31 +1,20 @@
 package io.kintsugi.storage.importer.pass;
 
-import io.kintsugi.contract.catalog.CatalogAttributeContract;
-import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
-import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.ImportContract.ImportStep;
-import io.kintsugi.contract.model.object.ByteRange;
 import io.kintsugi.contract.model.object.ImportAttributes;
-import io.kintsugi.contract.object.ObjectContract;
-import io.kintsugi.contract.object.ObjectContract.GetObject;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
-import io.kintsugi.core.stream.BufferLease;
-import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.storage.importer.copy.BucketContext;
-import io.kintsugi.storage.importer.copy.EtagCalculator;
 import io.kintsugi.storage.importer.copy.KeyComparison;
 import io.kintsugi.storage.importer.copy.VersionTransfer;
 import io.kintsugi.storage.importer.source.ImportFailures;
 import io.kintsugi.storage.importer.source.SourceMetadata;
 import io.kintsugi.storage.importer.source.SourceVersion;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
-import java.util.HashMap;
 import java.util.List;
 
 /// Follows the tags and locks of a key's versions, and reports every other difference.
@@ -94,7 +83,7 @@ final class KeyVerifier {
                   throw different("Its content type, headers or metadata differ.");
                 }
                 return pass.kind() == ImportStep.VERIFY
-                    ? compareContent(version, transfer, found)
+                    ? new CopyVerifier(pass, bucket).compareContent(version, found)
                     : Future.succeededFuture();
               });
         });
@@ -107,68 +96,8 @@ final class KeyVerifier {
           ? Future.succeededFuture()
           : Future.failedFuture(different("It was written here, and its tags or lock differ."));
     }
-    if (copy.isChangedByClient() && !state.equals(copy.state())) {
-      throw different("Its tags, retention or legal hold were changed here.");
-    }
-    if (state.equals(copy.importedState())) {
-      return Future.succeededFuture();
-    }
-    var values = new HashMap<>(metadata.attributes());
-    values.put(ImportAttributes.STATE, state);
-    return pass.request(
-            CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES,
-            new UpdateVersionAttributes(
-                bucket.name(), key, copy.versionId(), ImportAttributes.MUTABLE, values, true))
-        .onSuccess(_ -> pass.tally().countUpdated());
-  }
-
-  private Future<Void> compareContent(
-      SourceVersion version, VersionTransfer transfer, ObjectHead copy) {
-    return bucket
-        .transfer(version.sizeBytes(), () -> computeEtag(copy))
-        .compose(etag ->
-            etag.equals(version.etag())
-                ? Future.succeededFuture(true)
-                : transfer
-                    .computeEtag(copy.partSizes())
-                    .map(etag::equals)
-                    .recover(cause ->
-                        ImportFailures.issueOf(KintsugiException.from(cause))
-                                == ImportIssueCode.CHANGED
-                            ? Future.succeededFuture(false)
-                            : Future.failedFuture(cause)))
-        .compose(equal ->
-            equal
-                ? Future.succeededFuture()
-                : Future.failedFuture(different("Its content differs.")));
-  }
-
-  private Future<String> computeEtag(ObjectHead copy) {
-    pass.requireActive();
-    var etag = new EtagCalculator(copy.partSizes());
-    var stream = pass.env().streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
-    Promise<Void> ended = Promise.promise();
-    stream.exceptionHandler(ended::tryFail);
-    stream.endHandler(_ -> ended.tryComplete());
-    stream.handler(bytes -> {
-      stream.pause();
-      pass.tally().countTransferred(bytes.length());
-      pass.recordProgress();
-      pass.env()
-          .compute(() -> etag.update(bytes))
-          .onSuccess(_ -> {
-            BufferLease.release(bytes);
-            stream.resume();
-          })
-          .onFailure(ended::tryFail);
-    });
-    stream.resume();
-    var request =
-        new GetObject(bucket.name(), key, copy.versionId(), ByteRange.ALL, stream.ticket());
-    var read = pass.request(ObjectContract.GET_OBJECT, request).compose(_ -> ended.future());
-    return pass.stoppable(read, () -> ended.tryFail(pass.stop()))
-        .onFailure(cause -> stream.cancel(KintsugiException.from(cause)))
-        .map(_ -> etag.finish());
+    return new CopyVerifier(pass, bucket)
+        .followAttributes(key, copy.versionId(), copy.importedState(), copy.state(), metadata);
   }
 
   private static KintsugiException missing() {

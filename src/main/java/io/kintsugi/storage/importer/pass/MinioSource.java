@@ -28,6 +28,8 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.storage.importer.move.SharedDisks.Drive;
+import io.kintsugi.storage.importer.move.SharedDisks.SourceStorage;
 import io.kintsugi.storage.importer.source.ImportFailures;
 import io.kintsugi.storage.importer.source.SourceClient;
 import io.vertx.core.Future;
@@ -96,6 +98,32 @@ final class MinioSource {
               long bytes = Math.max(json.path("quota").asLong(), json.path("size").asLong());
               return Optional.of(bytes > 0 ? Long.toString(bytes) : "");
             }));
+  }
+
+  /// Returns the sizes of MinIO's drives, or nothing if the key may not read them.
+  Future<Optional<SourceStorage>> readStorage() {
+    return server
+        .send(S3ClientRequest.get(PATH + "storageinfo"), MAX_ARCHIVE_BYTES)
+        .compose(response -> pass.env().compute(() -> toStorage(parseOrNull(response.body()))))
+        .otherwise(Optional.empty());
+  }
+
+  private static Optional<SourceStorage> toStorage(@Nullable JsonNode info) {
+    if (info == null) {
+      return Optional.empty();
+    }
+    var drives =
+        info.path("Disks")
+            .valueStream()
+            .map(disk ->
+                new Drive(disk.path("totalspace").asLong(), disk.path("availspace").asLong()))
+            .filter(drive -> drive.totalBytes() > 0)
+            .toList();
+    int data = Math.max(1, info.at("/Backend/StandardSCData/0").asInt());
+    int parity = Math.clamp(info.at("/Backend/StandardSCParity").asInt(), 0, data);
+    return drives.isEmpty()
+        ? Optional.empty()
+        : Optional.of(new SourceStorage(drives, 1 + (double) parity / data));
   }
 
   private static @Nullable JsonNode parseOrNull(Buffer body) {

@@ -10,12 +10,20 @@ import io.kintsugi.contract.importer.CatalogImportContract.ImportRow;
 import io.kintsugi.contract.importer.CatalogImportContract.SaveImportProgress;
 import io.kintsugi.contract.importer.ImportContract.ImportStep;
 import io.kintsugi.contract.importer.ImportContract.PassReport;
+import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.storage.importer.copy.CopyContext;
 import io.kintsugi.storage.importer.source.SourceBucket;
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import java.time.Duration;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// The state that all parts of one attempt at a pass share.
@@ -23,23 +31,31 @@ import org.jspecify.annotations.Nullable;
 final class PassContext extends CopyContext {
   private static final Duration CHECKPOINT_INTERVAL = Duration.ofSeconds(5);
 
+  private static final Duration WAIT_STEP = Duration.ofSeconds(1);
+
   private final ImportRow row;
   private final ImportStep kind;
   private final PassTally tally;
   private final Runnable onProgress;
   private long savedNanos;
+  private @Nullable String waitReason;
 
   /// @param saved the last report, which may be that of an earlier pass
   PassContext(LeaseTerm term, ImportRow row, @Nullable PassReport saved, Runnable onProgress) {
     super(
         term,
-        Digests.sha256Hex(row.source().endpoint()).substring(0, 12),
+        idOf(row) + (row.source().move() ? ImportAttributes.MOVED_SUFFIX : ""),
         row.pace().bytesPerSecond());
     this.row = row;
     this.onProgress = onProgress;
     kind = row.steps().getFirst();
     tally = new PassTally(row, saved, term.clock().instant(), term.nanos());
     savedNanos = term.nanos();
+  }
+
+  /// Returns what identifies the source in the attributes of its copies.
+  static String idOf(ImportRow row) {
+    return Digests.sha256Hex(row.source().endpoint()).substring(0, 12);
   }
 
   ImportRow row() {
@@ -87,10 +103,54 @@ final class PassContext extends CopyContext {
     onProgress.run();
   }
 
+  /// Returns why the pass is waiting, or null if it is not.
+  @Nullable String waitReason() {
+    return waitReason;
+  }
+
+  /// Repeats a check until it returns no reason to wait, and shows the reason in the status. After
+  /// `patience`, the attempt fails with that reason, so that other imports get their turn.
+  Future<Void> waitWhile(Duration patience, Supplier<Future<Optional<String>>> check) {
+    long startNanos = env().nanos();
+    var shown = new AtomicReference<@Nullable String>();
+    return SequentialFutures.repeat(
+            () -> {
+              requireActive();
+              return check
+                  .get()
+                  .compose(reason -> {
+                    if (reason.isEmpty()) {
+                      return Future.succeededFuture(false);
+                    }
+                    if (env().nanos() - startNanos >= patience.toNanos()) {
+                      throw KintsugiException.unavailable(reason.get());
+                    }
+                    waitReason = reason.get();
+                    shown.set(waitReason);
+                    recordProgress();
+                    return pause().map(true);
+                  });
+            })
+        .andThen(_ -> waitReason = Objects.equals(waitReason, shown.get()) ? null : waitReason);
+  }
+
+  private Future<Void> pause() {
+    requireActive();
+    Promise<Void> elapsed = Promise.promise();
+    env().after(WAIT_STEP, elapsed::tryComplete);
+    return stoppable(elapsed.future(), elapsed::tryComplete);
+  }
+
   /// Records a position to resume from, and saves it unless the last one is recent.
   Future<?> advance(int bucketsDone, String bucket, @Nullable String afterKey) {
     requireActive();
     tally.advance(bucketsDone, bucket, afterKey);
+    return saveProgress();
+  }
+
+  /// Saves the counts and the last position, unless that was done recently.
+  Future<?> saveProgress() {
+    requireActive();
     recordProgress();
     if (env().nanos() - savedNanos < CHECKPOINT_INTERVAL.toNanos()) {
       return Future.succeededFuture();

@@ -1,5 +1,6 @@
 package io.kintsugi.storage.importer.pass;
 
+import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.contract.importer.CatalogImportContract.ImportRow;
@@ -11,6 +12,8 @@ import io.kintsugi.contract.importer.ImportContract.ImportStep;
 import io.kintsugi.contract.importer.ImportContract.LeftOutUsers;
 import io.kintsugi.contract.importer.ImportContract.ListingGaps;
 import io.kintsugi.contract.importer.ImportContract.LossSurvey;
+import io.kintsugi.contract.importer.ImportContract.MovePlan;
+import io.kintsugi.contract.importer.ImportContract.MoveReport;
 import io.kintsugi.contract.importer.ImportContract.PassCounts;
 import io.kintsugi.contract.importer.ImportContract.PassProgress;
 import io.kintsugi.contract.importer.ImportContract.PassReport;
@@ -74,6 +77,7 @@ final class PassTally {
   private @Nullable Instant caughtUp;
   private @Nullable SpaceEstimate space;
   private @Nullable LeftOutUsers leftOutUsers;
+  private @Nullable MoveReport move;
   private long transferredBytes;
   private final List<ImportIssue> issues;
   private PassReport checkpoint;
@@ -114,8 +118,10 @@ final class PassTally {
                     ? null
                     : new ListingGaps(saved.listingGaps().lastWrite(), false),
                 saved == null ? null : saved.deletions(),
-                saved == null ? null : saved.leftOutUsers());
+                saved == null ? null : saved.leftOutUsers(),
+                saved == null ? null : saved.move());
     leftOutUsers = start.leftOutUsers();
+    move = start.move() == null && row.source().move() ? new MoveReport(0, 0, null) : start.move();
     checkpoint = start;
     hiddenNames = Set.copyOf(row.lastSearch().names());
     var gaps = start.listingGaps();
@@ -289,6 +295,16 @@ final class PassTally {
     leftOutUsers = new LeftOutUsers(names.size(), first);
   }
 
+  /// Counts a version that a move has deleted at the source.
+  void countFreed(SourceVersion version) {
+    var old = requireNonNull(move);
+    move = new MoveReport(old.freedVersions() + 1, old.freedBytes() + version.sizeBytes(), null);
+  }
+
+  void setPlan(MovePlan plan) {
+    move = new MoveReport(0, 0, plan);
+  }
+
   void countUpdated() {
     updated++;
   }
@@ -433,6 +449,7 @@ final class PassTally {
         afterKey == null ? null : checkpointSurvey,
         listingGaps(),
         new TreeMap<>(deletions),
-        leftOutUsers);
+        leftOutUsers,
+        move);
   }
 }

@@ -56,6 +56,7 @@ public final class SourceBucket {
 
   private final RuntimeEnvironment env;
   private final SourceClient client;
+  private final String prefix;
   private final TaskLimiter largeListings = new TaskLimiter(1);
   private boolean versioned;
   private boolean locking;
@@ -64,8 +65,32 @@ public final class SourceBucket {
   private String product = "";
 
   public SourceBucket(RuntimeEnvironment env, SourceClient client) {
+    this(env, client, "");
+  }
+
+  /// @param prefix limits the listings
+  SourceBucket(RuntimeEnvironment env, SourceClient client, String prefix) {
     this.env = env;
     this.client = client;
+    this.prefix = prefix;
+  }
+
+  /// Returns the means to change this bucket, which only a move may use.
+  public SourceWriter writer() {
+    return new SourceWriter(env, client);
+  }
+
+  private S3ClientRequest withinPrefix() {
+    var request = S3ClientRequest.get("").withQuery("encoding-type", "url");
+    return prefix.isEmpty() ? request : request.withQuery("prefix", prefix);
+  }
+
+  /// A move must not delete what was not asked for, even if the source lists it.
+  private SourceDocuments.ListingPage requirePrefix(SourceDocuments.ListingPage page) {
+    if (!page.versions().stream().allMatch(version -> version.key().startsWith(prefix))) {
+      throw SourceDocuments.invalid("it lists keys outside the prefix");
+    }
+    return page;
   }
 
   /// Adapts later requests to the bucket's settings.
@@ -85,8 +110,8 @@ public final class SourceBucket {
 
   /// Fails unless the bucket can be listed.
   public Future<?> probe() {
-    var request = S3ClientRequest.get("").withQuery("list-type", "2").withQuery("max-keys", "1");
-    return list(request.withQuery("encoding-type", "url"), false, SMALL_LISTING_BYTES);
+    var request = withinPrefix().withQuery("list-type", "2").withQuery("max-keys", "1");
+    return list(request, false, SMALL_LISTING_BYTES);
   }
 
   /// Reads a setting of the bucket by its query parameter.
@@ -119,7 +144,7 @@ public final class SourceBucket {
   /// @param next the parameters from the previous page, or null
   public Future<SourceDocuments.ListingPage> listPage(
       String afterKey, @Nullable Map<String, String> next) {
-    var request = S3ClientRequest.get("").withQuery("encoding-type", "url");
+    var request = withinPrefix();
     request =
         listsVersions ? request.withQuery("versions", "") : request.withQuery("list-type", "2");
     if (next != null) {
@@ -128,6 +153,7 @@ public final class SourceBucket {
       request = request.withQuery(listsVersions ? "key-marker" : "start-after", afterKey);
     }
     return list(request, listsVersions, S3HttpClient.MAX_LISTING_BYTES)
+        .map(this::requirePrefix)
         .recover(cause -> {
           if (versioned
               || !listsVersions

@@ -104,7 +104,9 @@ public final class SourceConnector {
       RuntimeEnvironment env, ImportSource source, SourceCredentials credentials, String bucket) {
     var settings = settings(source, credentials, bucket);
     return new SourceBucket(
-        env, new SourceClient(S3HttpClient.forBucket(context, settings, clock), settings));
+        env,
+        new SourceClient(S3HttpClient.forBucket(context, settings, clock), settings),
+        source.prefix());
   }
 
   private S3DriverSettings settings(

@@ -60,17 +60,21 @@ function BucketChoice({ value = [] }) {
 /** @param previous an import whose settings are copied. Its keys are forgotten when it ends, so they must be entered again. */
 export function NewImportDialog({ previous }) {
   const [dryRun, setDryRun] = useState(!previous);
+  const [move, setMove] = useState(Boolean(previous?.move));
   async function start({ limit, bucket_names: names, buckets, ...values }) {
     if (buckets?.length === 0) throw new Error('Choose at least one bucket.');
     const job = await request('POST', '/api/v1/imports', { ...values, buckets: buckets ?? format.list(names), bytes_per_second: limit || 0 });
     location.hash = importLink(job.id);
   }
   return html`
-    <${FormDialog} title="Import from another S3 server" submitLabel=${dryRun ? 'Start dry run' : 'Start import'} onSubmit=${start}>
+    <${FormDialog} title="Import from another S3 server" submitLabel=${dryRun ? 'Start dry run' : move ? 'Start move' : 'Start import'} onSubmit=${start}>
       <${Field} name="endpoint" type="url" label="S3 endpoint of the source" required value=${previous?.endpoint} placeholder="http://minio:9000"
-        help="The source is only read, and can stay in use. The key must be allowed to read everything, including bucket settings." />
+        help="The source can stay in use, and only a move changes it. The key must be allowed to read everything, including bucket settings." />
       <${KeyFields} required />
       <${BucketChoice} value=${previous?.buckets} />
+      <${Field} name="prefix" label="Key prefix" value=${previous?.prefix} placeholder="All keys" />
+      <${Field} name="move" type="checkbox" label="Move: delete at the source what is safe here" value=${move} onChange=${(event) => setMove(event.target.checked)}
+        help="For disks without room for a second copy. Old versions are deleted there at once, and current ones when you finish." />
       <${Field} name="users" type="checkbox" label="Also import MinIO's users, groups, keys and policies" value=${previous?.users ?? true}
         help="Applications then keep their credentials. This needs the key of MinIO's root user." />
       <${PaceFields} job=${previous} />

@@ -13,7 +13,7 @@ const POLL_MILLIS = 2_000;
 
 const ACTIVITIES = { 'dry-run': 'Counting', copy: 'Copying', compare: 'Comparing', verify: 'Verifying', finish: 'Finishing' };
 const PASS_NAMES = { 'dry-run': 'Dry run', copy: 'Copy', compare: 'Comparison', verify: 'Verification' };
-const ISSUE_NAMES = { 'customer-key': 'Encrypted with SSE-C', 'new-etag': 'New ETag', changed: 'Changed meanwhile', setting: 'Bucket setting', hidden: 'Not listed' };
+const ISSUE_NAMES = { 'customer-key': 'Encrypted with SSE-C', 'new-etag': 'New ETag', changed: 'Changed meanwhile', setting: 'Bucket setting', hidden: 'Not listed', locked: 'Stays at the source', 'no-space': 'No space' };
 
 const hasEnded = (job) => job.state === 'finished' || job.state === 'cancelled';
 const isDryRun = (job) => job.steps.includes('dry-run') || job.pass?.kind === 'dry-run';
@@ -28,7 +28,7 @@ function missingUsers({ users, pass }) {
 
 function State({ job }) {
   if (job.state === 'running') {
-    return job.reason ? html`<${Status} tone="warning">Retrying<//>` : html`<${Status} tone="info">${ACTIVITIES[job.steps[0]]}<//>`;
+    return job.reason ? html`<${Status} tone="warning">${job.failed_attempts ? 'Retrying' : 'Waiting'}<//>` : html`<${Status} tone="info">${ACTIVITIES[job.steps[0]]}<//>`;
   }
   if (job.state === 'idle') {
     return job.pass?.errors > 0 ? html`<${Status} tone="warning">Has errors<//>` : html`<${Status} tone="info">Ready to finish<//>`;
@@ -57,13 +57,13 @@ function conclusionOf(job) {
   const { state, pass, reason } = job;
   const errors = format.plural(pass?.errors, 'error');
   if (state === 'failed') return ['danger', `The import has stopped. ${reason ?? ''} Remove the cause, then resume it.`];
-  if (state === 'cancelled') return ['secondary', 'The import was cancelled. What it has copied remains.'];
-  if (state === 'running') return reason ? ['warning', `The import keeps trying. ${reason}`] : null;
+  if (state === 'cancelled') return ['secondary', `The import was cancelled. What it has copied remains.${job.move ? ' What it has moved exists only here.' : ''}`];
+  if (state === 'running') return reason ? ['warning', job.failed_attempts ? `The import keeps trying. ${reason}` : reason] : null;
   if (state === 'paused') return null;
   const complete = Boolean(pass?.ended_at);
   if (complete && pass.kind === 'dry-run') {
     const size = `${format.plural(pass.copied, 'version')} (${format.bytes(pass.copied_bytes)})`;
-    return [pass.errors || missingUsers(job) ? 'warning' : 'success', `Nothing was copied. An import would copy ${size}${pass.errors ? `, with ${errors}` : ''}.`];
+    return [pass.errors || missingUsers(job) ? 'warning' : 'success', `Nothing was copied. ${job.move ? 'A move' : 'An import'} would copy ${size}${pass.errors ? `, with ${errors}` : ''}.`];
   }
   const verified = complete && pass.kind !== 'copy';
   if (verified && !pass.errors) {
@@ -75,6 +75,7 @@ function conclusionOf(job) {
   if (state === 'finished') return ['warning', verified ? `Finished although the verification found ${errors}.` : `Finished without a verification. ${reason ?? ''}`];
   if (verified) return ['danger', `The verification found ${errors}. Catch up or remove the causes, then try again.`];
   if (pass?.errors) return ['warning', `The last pass had ${errors}, so the copy differs from the source. ${reason ?? ''}`];
+  if (job.move) return ['info', 'The old versions are moved. To move the current ones, stop all applications that use these buckets and choose Finish.'];
   return ['info', 'The buckets are copied, but not verified. To cut over, stop the applications that write to the source and choose Finish.'];
 }
 
@@ -104,16 +105,17 @@ function ImportActions({ job }) {
     <//>
     ${!isDryRun(job) && (stopped || (state === 'idle' && job.pass?.errors > 0)) && html`
       <${ConfirmButton} style="btn-default" label="Finish as it is" title="Finish ${id} as it is?" confirmName=${id} action=${control('force-finish')}>
-        It catches up once more if the source is reachable. Whatever still differs stays so, and the import cannot be continued. ${lifecycle}
+        It ${job.move ? 'moves the current versions, and deletes them at the source,' : 'catches up once more'} if the source is reachable. Whatever still differs stays so, and the import cannot be continued. ${lifecycle}
       <//>`}
     ${!isDryRun(job) && !stopped && !job.steps.includes('finish') && html`
-      <${ConfirmButton} style="btn-primary" label="Finish" title="Finish ${id}?" action=${control('finish')}>
-        First stop the applications that write to the source. The import catches up once more and compares every copy with the source.
-        If nothing differs, it ends for good and forgets the source's keys. ${lifecycle}
+      <${ConfirmButton} style="btn-primary" label="Finish" title="Finish ${id}?" confirmName=${job.move ? id : undefined} action=${control('finish')}>
+        ${job.move ? 'First stop all applications that use these buckets. The move then deletes each current version at the source, once its copy is safe here.'
+          : 'First stop the applications that write to the source. The import catches up once more and compares every copy with the source.'}
+        ${' '}If nothing differs, it ends for good and forgets the source's keys. ${lifecycle}
       <//>`}`;
 }
 
-function PassStats({ pass }) {
+function PassStats({ pass, move }) {
   const dryRun = pass.kind === 'dry-run';
   return html`
     <div class="stats">
@@ -122,6 +124,8 @@ function PassStats({ pass }) {
         <${Stat} label=${dryRun ? 'To copy' : 'Copied in this pass'} value=${format.count(pass.copied)}>
           <${Detail}>${format.bytes(pass.copied_bytes)}; ${format.count(pass.deleted)} deleted<//>
         <//>`}
+      ${move && !dryRun && html`
+        <${Stat} label="Moved, and deleted at the source" value=${format.count(pass.freed)}><${Detail}>${format.bytes(pass.freed_bytes)}<//><//>`}
       <${Stat} label="Errors" value=${format.count(pass.errors)}><${Detail}>${format.plural(pass.notes, 'note')}<//><//>
     </div>`;
 }
@@ -157,8 +161,27 @@ function Space({ space: { layout, free_bytes: free, buckets } }) {
       <${Table} rows=${buckets} columns=${columns} rowKey=${(row) => row.bucket} />
       <footer class="detail">
         With layout ${layout}, all need ${format.bytes(total)}${free != null && ` of the ${format.bytes(free)} that are free`}.
-        ${!fits(total) && ' Add space, or move one bucket at a time and free its space at the source.'}
+        ${!fits(total) && ' Add space, or repeat the dry run as a move, which frees space as it goes.'}
       </footer>
+    <//>`;
+}
+
+function Plan({ plan }) {
+  const bytes = (label, field) => [label, (row) => format.bytes(row[field]), 'number', field];
+  const columns = [
+    ['Bucket', (row) => html`<span class="name">${row.bucket}</span>`, '', 'bucket'],
+    bytes('Old versions', 'old_bytes'),
+    bytes('Current', 'current_bytes'),
+    bytes('Locked', 'locked_bytes'),
+    ['Unavailable for', (row) => (plan.fits ? format.duration(row.unavailable_seconds) : '–'), 'number', 'unavailable_seconds'],
+  ];
+  const room = plan.room_bytes == null ? '' : ` of the ${format.bytes(plan.room_bytes)} that are free`;
+  const reserve = plan.reserve_bytes ? `, besides a reserve of ${format.bytes(plan.reserve_bytes)} for MinIO` : '';
+  const verdict = plan.fits ? `It fits, and takes about ${format.duration(plan.seconds)} at ${format.bytes(plan.bytes_per_second)}/s.` : 'It does not fit.';
+  return html`
+    <${Card} title="Plan" id="plan">
+      <${Table} rows=${plan.buckets} columns=${columns} rowKey=${(row) => row.bucket} />
+      <footer class="detail">${`At its peak the move needs ${format.bytes(plan.peak_bytes)}${room}${reserve}. ${verdict}`}</footer>
     <//>`;
 }
 
@@ -201,6 +224,8 @@ function ImportReport({ job }) {
         ['State', html`<${State} job=${job} /><${Detail}>${next.length > 0 && `Then ${next.join(', ')}`}<//>`],
         [job.pass ? `Pass ${job.pass.number}` : 'Progress', html`<${PassProgress} job=${job} />`],
         ['Buckets', job.buckets.join(', ') || 'All'],
+        ...(job.prefix ? [['Key prefix', job.prefix]] : []),
+        ['At the source', job.move ? 'Moved versions are deleted' : 'Nothing is changed'],
         ['Users and keys', job.users ? missingUsers(job) ?? (job.pass?.left_out_users ? 'Included' : 'Not examined yet') : 'Not included'],
         ['Bandwidth', job.bytes_per_second ? `At most ${format.bytes(job.bytes_per_second)}/s` : 'No limit'],
         ...(hasEnded(job) ? [] : [['Catches up', intervalLabel(job.interval)]]),
@@ -208,7 +233,7 @@ function ImportReport({ job }) {
         ['Started', html`<${Time} value=${job.created_at} />`],
       ]} />
     <//>
-    ${job.pass && html`<${PassStats} pass=${job.pass} />${job.pass.space && html`<${Space} space=${job.pass.space} />`}<${Issues} pass=${job.pass} />`}`;
+    ${job.pass && html`<${PassStats} pass=${job.pass} move=${job.move} />${job.pass.plan && html`<${Plan} plan=${job.pass.plan} />`}${job.pass.space && html`<${Space} space=${job.pass.space} />`}<${Issues} pass=${job.pass} />`}`;
 }
 
 function ImportDetails({ id }) {

@@ -18,6 +18,8 @@ import io.kintsugi.contract.importer.ImportContract.ImportStatus;
 import io.kintsugi.contract.importer.ImportContract.ImportStep;
 import io.kintsugi.contract.importer.ImportContract.ListImports;
 import io.kintsugi.contract.importer.ImportContract.ListSourceBuckets;
+import io.kintsugi.contract.importer.ImportContract.MovePlan;
+import io.kintsugi.contract.importer.ImportContract.MoveReport;
 import io.kintsugi.contract.importer.ImportContract.PassReport;
 import io.kintsugi.contract.importer.ImportContract.SourceCredentials;
 import io.kintsugi.contract.importer.ImportContract.SpaceEstimate;
@@ -118,7 +120,9 @@ public record ImportResource(RuntimeEnvironment env) {
         body.text("ca_certificates"),
         body.textsOrEmpty("buckets"),
         body.isSet("merge"),
-        body.isSet("users"));
+        body.isSet("users"),
+        requireNonNullElse(body.text("prefix"), ""),
+        body.isSet("move"));
   }
 
   private static StartImport readStart(JsonFieldReader body) {
@@ -205,6 +209,8 @@ public record ImportResource(RuntimeEnvironment env) {
         .put("buckets", status.source().buckets())
         .put("merge", status.source().merge())
         .put("users", status.source().users())
+        .put("prefix", status.source().prefix())
+        .put("move", status.source().move())
         .put("bytes_per_second", status.pace().bytesPerSecond())
         .put("interval", intervalMillis == 0 ? "off" : DurationFormat.formatExact(intervalMillis))
         .put("searched_drives", status.searchedDrives())
@@ -238,6 +244,8 @@ public record ImportResource(RuntimeEnvironment env) {
     var totals = pass.totals();
     var leftOut = pass.leftOutUsers();
     var space = pass.space();
+    var move = requireNonNullElse(pass.move(), new MoveReport(0, 0, null));
+    var plan = move.plan();
     var json =
         new JsonObject()
             .put("number", pass.number())
@@ -254,6 +262,9 @@ public record ImportResource(RuntimeEnvironment env) {
             .put("space", space == null ? null : toJson(space))
             .put("copied", counts.copied())
             .put("copied_bytes", counts.copiedBytes())
+            .put("freed", move.freedVersions())
+            .put("freed_bytes", move.freedBytes())
+            .put("plan", plan == null ? null : toJson(plan))
             .put("updated", counts.updated())
             .put("deleted", counts.deleted())
             .put("held_buckets", requireNonNullElse(pass.heldBuckets(), Map.of()))
@@ -288,6 +299,27 @@ public record ImportResource(RuntimeEnvironment env) {
             .toList();
     return JsonObject.of(
         "layout", space.layout().toString(), "free_bytes", space.freeBytes(), "buckets", buckets);
+  }
+
+  private static JsonObject toJson(MovePlan plan) {
+    var buckets =
+        plan.buckets().stream()
+            .map(each ->
+                new JsonObject()
+                    .put("bucket", each.bucket())
+                    .put("old_bytes", each.oldBytes())
+                    .put("current_bytes", each.currentBytes())
+                    .put("locked_bytes", each.lockedBytes())
+                    .put("unavailable_seconds", each.unavailableSeconds()))
+            .toList();
+    return new JsonObject()
+        .put("fits", plan.missingBytes() == 0)
+        .put("peak_bytes", plan.peakBytes())
+        .put("room_bytes", plan.roomBytes())
+        .put("reserve_bytes", plan.reserveBytes())
+        .put("bytes_per_second", plan.bytesPerSecond())
+        .put("seconds", plan.seconds())
+        .put("buckets", buckets);
   }
 
   static JsonObject toJson(ImportIssue issue) {

@@ -133,6 +133,16 @@ public final class ImportCommand extends Subcommand {
               paramLabel = "NAME",
               description = "Imports only this bucket. Can be repeated.")
           @Nullable List<String> buckets,
+      @Option(
+              names = "--prefix",
+              paramLabel = "PREFIX",
+              description = "Imports only the keys that start with this.")
+          @Nullable String prefix,
+      @Option(
+              names = "--move",
+              description =
+                  "Deletes at the source what is safe here: old versions at once, current ones at the finish.")
+          boolean move,
       @Option(names = "--dry-run", description = "Only counts, and lists what would be left out.")
           boolean dryRun,
       @Option(names = "--merge", description = "Also imports into buckets that exist here.")
@@ -155,7 +165,12 @@ public final class ImportCommand extends Subcommand {
       @Mixin FollowOption follow,
       @Mixin DetachOption detach) {
     var body = pace.toBody().put("endpoint", endpoint).put("dry_run", dryRun).put("merge", merge);
-    body.put("path_style", !virtualHosts).put("users", users);
+    body.put("path_style", !virtualHosts).put("users", users).put("move", move);
+    if (prefix != null && prefix.isEmpty()) {
+      // An unset variable of a script must not select everything.
+      throw new CliException("USAGE", "--prefix is empty; leave it out to import all keys");
+    }
+    putIfPresent(body, "prefix", prefix);
     if (follow.enabled && pace.interval == null) {
       body.put("interval", FOLLOW_INTERVAL);
     }
@@ -345,7 +360,7 @@ public final class ImportCommand extends Subcommand {
                   UnitFormat.bytes(pass.path("total_bytes").asLong()),
                   UnitFormat.bytes(progress.path("bytes_per_second").asLong())));
     } else {
-      parts.add(describe(pass));
+      parts.add(describe(task));
     }
     if (progress.hasNonNull("eta_seconds")) {
       parts.add(formatSeconds(progress.path("eta_seconds")) + " left");
@@ -366,7 +381,8 @@ public final class ImportCommand extends Subcommand {
         : seconds < 7_200 ? seconds / 60 + " min" : seconds / 3_600 + " h";
   }
 
-  private static String describe(JsonNode pass) {
+  private static String describe(JsonNode task) {
+    var pass = task.path("pass");
     var examined =
         "%s (%s)"
             .formatted(
@@ -376,6 +392,14 @@ public final class ImportCommand extends Subcommand {
     if (kind.equals("verify") || kind.equals("compare")) {
       return "compared %s; updated the tags or locks of %d"
           .formatted(examined, pass.path("updated").asLong());
+    }
+    if (task.path("move").asBoolean()) {
+      return "examined %s; %s %d (%s)"
+          .formatted(
+              examined,
+              kind.equals("dry-run") ? "would copy" : "copied",
+              pass.path("copied").asLong(),
+              UnitFormat.bytes(pass.path("copied_bytes").asLong()));
     }
     return (kind.equals("dry-run")
             ? "examined %s; would copy %d (%s) and delete %d"
@@ -398,10 +422,11 @@ public final class ImportCommand extends Subcommand {
             println(oneLine(task.path("reason").asText()));
           }
           if (task.hasNonNull("pass")) {
-            printPass(task.path("pass"));
+            printPass(task);
             printLeftOutUsers(task);
             task.at("/pass/deletions").forEach(this::printDeletions);
             printSpace(task.at("/pass/space"));
+            printMove(task);
           }
           if (task.hasNonNull("progress")) {
             out()
@@ -414,7 +439,10 @@ public final class ImportCommand extends Subcommand {
           var advice =
               switch (state) {
                 case "running" -> "It continues on the server. See `kintsugi import status %s`.";
-                case "idle" -> "Lifecycle rules wait for `kintsugi import finish %s`.";
+                case "idle" ->
+                    task.path("move").asBoolean()
+                        ? "To move the current versions, stop the applications and run `kintsugi import finish %s`."
+                        : "Lifecycle rules wait for `kintsugi import finish %s`.";
                 case "failed" -> "Remove the cause, then run `kintsugi tasks resume %s`.";
                 case "cancelled" -> "Lifecycle rules wait for `kintsugi import remove %s`.";
                 default -> null;
@@ -425,7 +453,8 @@ public final class ImportCommand extends Subcommand {
         });
   }
 
-  private void printPass(JsonNode pass) {
+  private void printPass(JsonNode task) {
+    var pass = task.path("pass");
     long errors = pass.path("errors").asLong();
     long notes = pass.path("notes").asLong();
     out()
@@ -435,7 +464,7 @@ public final class ImportCommand extends Subcommand {
             pass.path("kind").asText(),
             pass.path("buckets_done").asInt(),
             pass.path("buckets_total").asInt(),
-            describe(pass),
+            describe(task),
             UnitFormat.count(errors, "error"),
             UnitFormat.count(notes, "note"));
     printIssues(out(), pass.path("issues"));
@@ -484,6 +513,52 @@ public final class ImportCommand extends Subcommand {
     }
   }
 
+  private void printMove(JsonNode task) {
+    var pass = task.path("pass");
+    if (pass.hasNonNull("plan")) {
+      printPlan(pass.path("plan"));
+    } else if (task.path("move").asBoolean() && !pass.path("kind").asText().equals("dry-run")) {
+      out()
+          .printf(
+              "Moved so far, and deleted at the source: %s (%s)%n",
+              UnitFormat.count(pass.path("freed").asLong(), "version"),
+              UnitFormat.bytes(pass.path("freed_bytes").asLong()));
+    }
+  }
+
+  private void printPlan(JsonNode plan) {
+    boolean fits = plan.path("fits").asBoolean();
+    var table = new TextTable("BUCKET", "OLD VERSIONS", "CURRENT", "LOCKED", "UNAVAILABLE FOR");
+    for (var bucket : plan.path("buckets")) {
+      table.row(
+          bucket.path("bucket").asText(),
+          UnitFormat.bytes(bucket.path("old_bytes").asLong()),
+          UnitFormat.bytes(bucket.path("current_bytes").asLong()),
+          UnitFormat.bytes(bucket.path("locked_bytes").asLong()),
+          fits ? formatSeconds(bucket.path("unavailable_seconds")) : "-");
+    }
+    if (!table.isEmpty()) {
+      table.print(out(), "");
+    }
+    var room = plan.path("room_bytes");
+    long reserveBytes = plan.path("reserve_bytes").asLong();
+    out()
+        .printf(
+            "At its peak the move needs %s; free: %s%s.%n",
+            UnitFormat.bytes(plan.path("peak_bytes").asLong()),
+            room.isNull() ? "no known limit" : UnitFormat.bytes(room.asLong()),
+            reserveBytes == 0
+                ? ""
+                : ", besides a reserve of " + UnitFormat.bytes(reserveBytes) + " for MinIO");
+    println(
+        fits
+            ? "It fits, and takes about %s at %s/s."
+                .formatted(
+                    formatSeconds(plan.path("seconds")),
+                    UnitFormat.bytes(plan.path("bytes_per_second").asLong()))
+            : "It does not fit.");
+  }
+
   private void printSpace(JsonNode space) {
     var free = space.path("free_bytes");
     var table = new TextTable("BUCKET", "TO COPY", "NEEDS ON DISKS", "FITS NOW");
@@ -507,7 +582,7 @@ public final class ImportCommand extends Subcommand {
               free.isNull() ? "no known limit" : UnitFormat.bytes(free.asLong()),
               totalBytes <= free.asLong(Long.MAX_VALUE)
                   ? ""
-                  : " Add space, or move one --bucket at a time and free its space at the source.");
+                  : " Add space, or see whether a move fits: repeat this with --move.");
     }
   }
 

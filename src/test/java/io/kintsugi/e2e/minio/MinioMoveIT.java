@@ -1,0 +1,600 @@
+package io.kintsugi.e2e.minio;
+
+import static io.kintsugi.e2e.support.RunningMinio.ROOT;
+import static io.kintsugi.e2e.support.RunningMinio.connect;
+import static io.kintsugi.e2e.support.RunningMinio.secretOf;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.common.checksum.Digests;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.e2e.support.CommandRunner;
+import io.kintsugi.e2e.support.NodeLogs;
+import io.kintsugi.e2e.support.NodeRestClient;
+import io.kintsugi.e2e.support.NodeS3Client;
+import io.kintsugi.e2e.support.RunningMinio;
+import io.kintsugi.e2e.support.RunningNode;
+import io.kintsugi.e2e.support.SmallDisks;
+import java.io.IOException;
+import java.net.http.HttpClient;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.Random;
+import java.util.Set;
+import java.util.function.BinaryOperator;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.core.exception.SdkException;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.services.s3.model.BucketVersioningStatus;
+import software.amazon.awssdk.services.s3.model.CompletedPart;
+import software.amazon.awssdk.services.s3.model.EncodingType;
+import software.amazon.awssdk.services.s3.model.ObjectLockLegalHoldStatus;
+import software.amazon.awssdk.services.s3.model.ServerSideEncryption;
+
+/// Moves buckets from a real MinIO to a node on the same four small file systems.
+///
+/// MinIO first empties its trash five minutes after its start, so these tests do that for it, once
+/// the move says that it waits for it. `-Dkintsugi.move.seed` repeats a run.
+@ExtendWith(NodeLogs.class)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+class MinioMoveIT {
+  private static final int DISKS = 4;
+
+  private static final long SEED = Long.getLong("kintsugi.move.seed", 1);
+  private static final boolean LONG = Boolean.getBoolean("kintsugi.long");
+  private static final long DISK_BYTES = LONG ? 192 << 20 : 128 << 20;
+  private static final List<String> CRASH_POINTS =
+      List.of("import.read.back", "import.releasing", "import.released", "object.committed");
+
+  /// A version, or a delete marker if it has no ETag.
+  private record Entry(String key, String id, Instant modified, @Nullable String etag) {}
+
+  @TempDir private static Path work;
+  private static SmallDisks disks;
+  private static RunningMinio minio;
+  private static RunningNode node;
+  private static NodeS3Client old;
+
+  private final Random random = new Random(SEED);
+  private final Map<String, Set<Entry>> expected = new HashMap<>();
+
+  /// The crash points for the node's next starts.
+  private final Queue<String> crashes = new ArrayDeque<>();
+
+  private int minioKills;
+  private int nodeCrashes;
+  private int trashWaits;
+  private long leastFreeBytes = Long.MAX_VALUE;
+
+  @BeforeAll
+  static void start() throws Exception {
+    disks = SmallDisks.mount(work, DISKS, DISK_BYTES);
+    var data = Files.createDirectory(work.resolve("node"));
+    var drives = new ArrayList<Path>();
+    var toml = new StringBuilder();
+    for (int disk = 1; disk <= DISKS; disk++) {
+      drives.add(disks.mountPoint(disk).resolve("minio"));
+      Files.createDirectory(disks.hostPath(disk).resolve("kintsugi"));
+      toml.append(
+          "[[origins]]\nid = \"disk-%d\"\npath = \"%s/kintsugi\"\nreserve_bytes = 1048576\n"
+              .formatted(disk, disks.mountPoint(disk)));
+    }
+    Files.writeString(data.resolve("kintsugi.toml"), toml);
+    minio = new RunningMinio(work, disks.commandPrefix(work), drives);
+    old = connect(minio.url(), ROOT);
+
+    var command = disks.commandPrefix(data);
+    command.addAll(
+        List.of(
+            "env",
+            "KINTSUGI_ADMIN_TOKEN=" + secretOf("dashboard"),
+            "KINTSUGI_S3_ACCESS_KEY=" + ROOT,
+            "KINTSUGI_S3_SECRET_KEY=" + secretOf(ROOT),
+            "KINTSUGI_TLS=off"));
+    var crash = "-D" + CrashPoint.PROPERTY + "=import.released:" + new Random(SEED).nextInt(2, 5);
+    node =
+        RunningNode.start(
+            data, command, List.of(crash), "serve", "--listen=127.0.0.1", "--grpc-port=0");
+  }
+
+  @AfterAll
+  static void stop() {
+    old.close();
+    node.close();
+    minio.close();
+    disks.close();
+  }
+
+  private static String run(int exitCode, String command) {
+    var result = RunningMinio.cli(node, command);
+    assertThat(result.code()).as("%s: %s", command, result).isEqualTo(exitCode);
+    return result.out() + result.err();
+  }
+
+  private static JsonNode status(String id) throws Exception {
+    return new NodeRestClient(node.httpUrl(), HttpClient.newBuilder(), secretOf("dashboard"))
+        .get("/api/v1/imports/" + id);
+  }
+
+  private static String begin(int exitCode, String url, String options) {
+    run(0, "cluster-key confirm");
+    var result = RunningMinio.cli(node, "--json import start " + url + " " + options);
+    assertThat(result.code()).as("%s", result).isEqualTo(exitCode);
+    return result.json().path("id").asText();
+  }
+
+  private static NodeS3Client here() {
+    return connect(node.s3Url(), ROOT);
+  }
+
+  private static List<Entry> list(NodeS3Client store, String bucket) {
+    var entries = new ArrayList<Entry>();
+    for (var page :
+        store
+            .client()
+            .listObjectVersionsPaginator(r -> r.bucket(bucket).encodingType(EncodingType.URL))) {
+      page.versions()
+          .forEach(v -> entries.add(new Entry(v.key(), v.versionId(), v.lastModified(), v.eTag())));
+      page.deleteMarkers()
+          .forEach(m -> entries.add(new Entry(m.key(), m.versionId(), m.lastModified(), null)));
+    }
+    return entries;
+  }
+
+  private static List<Entry> listHere(String bucket) {
+    try (var here = here()) {
+      return list(here, bucket);
+    }
+  }
+
+  private static String read(String bucket, String key) {
+    try (var here = here()) {
+      return new String(here.get(bucket, key), UTF_8);
+    }
+  }
+
+  private static String put(String bucket, String key, String text) {
+    return old.client()
+        .putObject(r -> r.bucket(bucket).key(key), RequestBody.fromString(text))
+        .versionId();
+  }
+
+  private static long freeBytes() {
+    return IntStream.rangeClosed(1, DISKS)
+        .mapToLong(disk -> disks.hostPath(disk).toFile().getUsableSpace())
+        .min()
+        .orElseThrow();
+  }
+
+  private static void emptyTrash() throws Exception {
+    for (int disk = 1; disk <= DISKS; disk++) {
+      var trash = disks.hostPath(disk).resolve("minio/.minio.sys/tmp/.trash");
+      new CommandRunner(work).run("find", trash.toString(), "-mindepth", "1", "-delete");
+    }
+  }
+
+  /// Fills the disks to 85 %, nine tenths of it with the versioned bucket.
+  private void fill() throws Exception {
+    minio.run("sh $INIT; mc mb --with-versioning s/archive; mc anonymous set download s/archive");
+    for (int i = 0; freeBytes() > DISK_BYTES * 0.915; i++) {
+      old.put("public", "page-" + i, NodeS3Client.randomBytes(i, random.nextInt(1 << 20)));
+    }
+    var upload =
+        old.client().createMultipartUpload(r -> r.bucket("archive").key("parts")).uploadId();
+    var parts = new ArrayList<CompletedPart>();
+    for (int size : List.of(5 << 20, 1_000)) {
+      int number = parts.size() + 1;
+      var part =
+          old.client()
+              .uploadPart(
+                  r -> r.bucket("archive").key("parts").uploadId(upload).partNumber(number),
+                  RequestBody.fromBytes(NodeS3Client.randomBytes(size, size)));
+      parts.add(CompletedPart.builder().partNumber(number).eTag(part.eTag()).build());
+    }
+    old.client()
+        .completeMultipartUpload(r ->
+            r.bucket("archive")
+                .key("parts")
+                .uploadId(upload)
+                .multipartUpload(done -> done.parts(parts)));
+    while (freeBytes() > DISK_BYTES * 0.15) {
+      var key = "file-" + random.nextInt(60);
+      if (random.nextInt(8) == 0) {
+        old.client().deleteObject(r -> r.bucket("archive").key(key));
+      } else {
+        int size = random.nextInt(4) == 0 ? random.nextInt(20_000) : random.nextInt(3 << 20);
+        old.put("archive", key, NodeS3Client.randomBytes(random.nextLong(), size));
+      }
+    }
+    for (var bucket : List.of("archive", "public")) {
+      expected.put(bucket, Set.copyOf(list(old, bucket)));
+    }
+  }
+
+  /// The source is listed first, so a version that is missing in both lists was on neither side.
+  private void assertNothingLost() {
+    expected.forEach((bucket, entries) -> {
+      var gone = new HashSet<>(entries);
+      list(old, bucket).forEach(gone::remove);
+      if (!gone.isEmpty()) {
+        assertThat(listHere(bucket)).as("seed %d", SEED).containsAll(gone);
+      }
+    });
+  }
+
+  /// Watches the import until it has stopped running, and restarts whichever side is killed.
+  private JsonNode supervise(String id, int killsOfMinio) throws Exception {
+    long deadlineNanos = System.nanoTime() + Duration.ofMinutes(5).toNanos();
+    int lastKill = minioKills + killsOfMinio;
+    long nextKillAt = -1;
+    while (System.nanoTime() < deadlineNanos) {
+      leastFreeBytes = Math.min(leastFreeBytes, freeBytes());
+      try {
+        assertNothingLost();
+        var task = status(id);
+        if (!task.path("state").asText().equals("running")) {
+          return task;
+        }
+        if (task.path("reason").asText().contains("empties its trash")) {
+          trashWaits++;
+          emptyTrash();
+        }
+        long copied = task.at("/pass/copied").asLong();
+        nextKillAt = nextKillAt < 0 ? copied + random.nextInt(1, 15) : nextKillAt;
+        if (minioKills < lastKill && copied >= nextKillAt) {
+          minioKills++;
+          nextKillAt = -1;
+          minio.restart();
+        }
+      } catch (IOException | SdkException e) {
+        if (!node.awaitExit(Duration.ofSeconds(5))) {
+          throw e;
+        }
+        nodeCrashes++;
+        node.restartWithJvmOptions(
+            crashes.isEmpty()
+                ? List.of()
+                : List.of("-D" + CrashPoint.PROPERTY + "=" + crashes.remove()));
+      }
+      Thread.sleep(200);
+    }
+    throw new AssertionError("The move does not end: " + status(id));
+  }
+
+  @Test
+  @Order(1)
+  void fullMinioIsMovedDespiteKillsOfBothSides() throws Exception {
+    fill();
+    assertThat(run(0, "import start --dry-run " + minio.url()))
+        .containsPattern("archive .* no")
+        .contains("with --move");
+    assertThat(run(0, "import start --move --users --dry-run " + minio.url()))
+        .contains("UNAVAILABLE FOR", "a reserve of", "It fits", "No copy of the cluster key");
+    assertThat(run(1, "import start --move " + minio.url())).contains("No copy of the cluster key");
+    if (LONG) {
+      CRASH_POINTS.forEach(point -> crashes.add(point + ":" + random.nextInt(1, 4)));
+      crashes.add("import.frozen:1");
+    }
+
+    var id = begin(0, minio.url(), "--move --users --detach");
+    var task = supervise(id, LONG ? 1 : 0);
+
+    assertThat(task.path("state").asText()).as("%s", task).isEqualTo("idle");
+    assertThat(task.at("/pass/errors").asInt()).as("%s", task).isZero();
+    assertThat(list(old, "public")).hasSameElementsAs(expected.get("public"));
+    var current =
+        requireNonNull(expected.get("archive")).stream()
+            .collect(
+                Collectors.toMap(
+                    Entry::key,
+                    entry -> entry,
+                    BinaryOperator.maxBy(Comparator.comparing(Entry::modified))));
+    assertThat(list(old, "archive"))
+        .hasSameElementsAs(
+            current.values().stream().filter(entry -> entry.etag() != null).toList());
+    assertThat(RunningMinio.administer(work, node.s3Url(), "curl -s $MINIO_URL/archive/parts"))
+        .contains("AccessDenied");
+
+    run(0, "import finish --detach " + id);
+    task = supervise(id, LONG ? 2 : 0);
+
+    assertThat(task.path("state").asText()).as("%s", task).isEqualTo("finished");
+    try (var here = here();
+        var app = connect(node.s3Url(), "app")) {
+      expected.forEach((bucket, entries) -> {
+        assertThat(list(old, bucket)).isEmpty();
+        assertThat(list(here, bucket)).containsExactlyInAnyOrderElementsOf(entries);
+        entries.stream()
+            .filter(entry -> entry.etag() != null && !entry.key().equals("parts"))
+            .forEach(entry -> {
+              var bytes =
+                  here.client()
+                      .getObjectAsBytes(
+                          r -> r.bucket(bucket).key(entry.key()).versionId(entry.id()))
+                      .asByteArray();
+              assertThat(entry.etag())
+                  .contains(HexFormat.of().formatHex(Digests.newDigest("MD5").digest(bytes)));
+            });
+      });
+      assertThat(
+              here.client().listObjectVersions(r -> r.bucket("archive")).versions().stream()
+                  .filter(v -> v.isLatest())
+                  .map(v -> v.versionId()))
+          .hasSameElementsAs(
+              current.values().stream()
+                  .filter(entry -> entry.etag() != null)
+                  .map(Entry::id)
+                  .toList());
+      assertThat(here.client().getBucketVersioning(r -> r.bucket("public")).status()).isNull();
+      app.put("uploads", "after", new byte[1]);
+      assertThatThrownBy(() -> app.put("archive", "after", new byte[1]))
+          .hasMessageContaining("403");
+    }
+    assertThat(
+            RunningMinio.administer(work, node.s3Url(), "curl -s $MINIO_URL/archive/parts | wc -c"))
+        .contains("5243880");
+    System.out.printf(
+        "Seed %d: %d versions, %d crashes of the node, %d kills of MinIO, %d waits for the trash, at least %d bytes free%n",
+        SEED,
+        expected.values().stream().mapToInt(Set::size).sum(),
+        nodeCrashes,
+        minioKills,
+        trashWaits,
+        leastFreeBytes);
+    assertThat(nodeCrashes).isEqualTo(LONG ? CRASH_POINTS.size() + 2 : 1);
+    assertThat(minioKills).isEqualTo(LONG ? 3 : 0);
+    assertThat(trashWaits).isPositive();
+    // The reserve is 5 %. The journal and MinIO's own files may take a little of it.
+    assertThat(leastFreeBytes).isGreaterThan(DISK_BYTES / 25);
+    emptyTrash();
+  }
+
+  @Test
+  void importStopsAtTheReserveAndContinuesOnceThereIsRoom() throws Exception {
+    old.createBucket("tight");
+    old.put("tight", "large", new byte[4 << 20]);
+    disks.fill(2, DISK_BYTES / 20 + (1 << 20));
+    try {
+      assertThat(run(1, "import start --move --dry-run --bucket tight " + minio.url()))
+          .contains("It does not fit", "No plan fits", "Add that much space");
+      var id = begin(0, minio.url(), "--bucket tight --detach");
+
+      await()
+          .untilAsserted(() ->
+              assertThat(status(id).path("reason").asText())
+                  .contains("reserved for MinIO's writes"));
+      assertThat(listHere("tight")).isEmpty();
+      old.put("tight", "written meanwhile", new byte[3 << 20]);
+
+      disks.free(2);
+      run(0, "import sync " + id);
+      assertThat(listHere("tight")).hasSize(2);
+      run(0, "tasks cancel " + id);
+    } finally {
+      disks.free(2);
+    }
+  }
+
+  @Test
+  @Tag("long")
+  void objectThatIsOverwrittenJustBeforeItsDeletionSurvives() throws Exception {
+    old.createBucket("races");
+    put("races", "key", "compared");
+    try (var proxy = new InterceptingProxy(minio.url())) {
+      var id = begin(0, proxy.url(), "--move --bucket races");
+      proxy.before("POST /races", () -> put("races", "key", "written late"));
+
+      assertThat(run(1, "import finish " + id)).contains("enable versioning here");
+      assertThat(old.get("races", "key")).asString(UTF_8).isEqualTo("written late");
+      assertThat(old.client().getBucketVersioning(r -> r.bucket("races")).status())
+          .isEqualTo(BucketVersioningStatus.SUSPENDED);
+
+      RunningMinio.administer(work, node.s3Url(), "mc version enable s/races");
+      run(0, "import finish " + id);
+      assertThat(read("races", "key")).isEqualTo("written late");
+      assertThat(listHere("races")).hasSize(2);
+    }
+  }
+
+  @Test
+  @Tag("long")
+  void objectThatChangesOnEitherSideAfterItsCopyIsCopiedAgain() throws Exception {
+    minio.run("mc mb --with-versioning s/changing");
+    var first = put("changing", "deleted-here", "old");
+    put("changing", "deleted-here", "new");
+    minio.run("mc version suspend s/changing");
+    put("changing", "overwritten", "first");
+    try (var proxy = new InterceptingProxy(minio.url());
+        var here = here()) {
+      proxy.before(
+          "HEAD /changing/deleted-here",
+          () ->
+              here.client()
+                  .deleteObject(r -> r.bucket("changing").key("deleted-here").versionId(first)));
+      var id = begin(0, proxy.url(), "--move --bucket changing");
+      assertThat(list(old, "changing")).hasSize(3);
+
+      // The overwrite slips in just before versioning is enabled.
+      proxy.before("PUT /changing", () -> put("changing", "overwritten", "second"));
+      var upload =
+          old.client()
+              .createMultipartUpload(r -> r.bucket("changing").key("overwritten"))
+              .uploadId();
+      assertThat(run(1, "import finish " + id)).contains("open upload");
+      old.client()
+          .abortMultipartUpload(r -> r.bucket("changing").key("overwritten").uploadId(upload));
+      put("changing", "overwritten", "third");
+      var entries = list(old, "changing");
+
+      run(0, "import finish " + id);
+      assertThat(listHere("changing")).hasSize(3).containsAll(entries);
+      assertThat(read("changing", "overwritten")).isEqualTo("third");
+      assertThat(list(old, "changing")).isEmpty();
+    }
+  }
+
+  @Test
+  @Tag("long")
+  void lockedVersionsStayAndAreListedAndLateTagsAndHoldsArrive() throws Exception {
+    minio.run("mc mb --with-lock s/vault");
+    var held = put("vault", "deed", "held late");
+    put("vault", "deed", "free");
+    var covering = put("vault", "deed", "current");
+    var retained = put("vault", "retained", "for a day");
+    put("vault", "tagged", "x");
+    minio.run("mc retention set governance 1d s/vault/retained");
+    try (var proxy = new InterceptingProxy(minio.url());
+        var here = here()) {
+      proxy.before(
+          "POST /vault",
+          () ->
+              old.client()
+                  .putObjectLegalHold(r ->
+                      r.bucket("vault")
+                          .key("deed")
+                          .versionId(held)
+                          .legalHold(hold -> hold.status(ObjectLockLegalHoldStatus.ON))));
+      var id = begin(1, proxy.url(), "--move --bucket vault");
+      minio.run("mc tag set s/vault/tagged late=yes");
+
+      assertThat(run(1, "import finish " + id)).contains("were not looked for");
+      assertThat(run(0, "import finish --accept-risk hidden-objects " + id))
+          .containsPattern("locked +vault/deed " + held)
+          .containsPattern("locked +vault/deed " + covering)
+          .containsPattern("locked +vault/retained " + retained);
+      assertThat(list(old, "vault"))
+          .extracting(Entry::id)
+          .containsExactlyInAnyOrder(held, covering, retained);
+      assertThat(listHere("vault")).hasSize(5);
+      assertThat(
+              here.client()
+                  .getObjectLegalHold(r -> r.bucket("vault").key("deed").versionId(held))
+                  .legalHold()
+                  .status())
+          .isEqualTo(ObjectLockLegalHoldStatus.ON);
+      assertThat(here.client().getObjectTagging(r -> r.bucket("vault").key("tagged")).tagSet())
+          .hasSize(1);
+    }
+  }
+
+  @Test
+  @Tag("long")
+  void oddHiddenAndEncryptedKeysMove() throws Exception {
+    old.createBucket("odd");
+    var keys = List.of("a", "a/b", "a/b/c", "a&b<c>'", "bell\u0007", "line\nfeed", "space ", "ü+%");
+    keys.reversed().forEach(key -> put("odd", key, key));
+    put("odd", "folder/", "");
+    for (var encryption : List.of(ServerSideEncryption.AES256, ServerSideEncryption.AWS_KMS)) {
+      old.client()
+          .putObject(
+              r -> r.bucket("odd").key(encryption.name()).serverSideEncryption(encryption),
+              RequestBody.fromString("secret"));
+    }
+
+    run(0, "import finish " + begin(0, minio.url(), "--move --bucket odd"));
+
+    assertThat(list(old, "odd")).isEmpty();
+    assertThat(listHere("odd")).hasSize(keys.size() + 3);
+    keys.forEach(key -> assertThat(read("odd", key)).isEqualTo(key));
+    assertThat(read("odd", "AWS_KMS")).isEqualTo("secret");
+  }
+
+  @Test
+  @Tag("long")
+  void prefixLimitsBothKindsAndALaterImportDeletesNothingThatWasMoved() throws Exception {
+    minio.run("mc mb --with-versioning s/years");
+    for (var key : List.of("2025", "2026-a", "2026-a", "2026-gone", "2027")) {
+      put("years", key, key);
+    }
+    old.client().deleteObject(r -> r.bucket("years").key("2026-gone"));
+    var all = list(old, "years");
+    run(0, "tasks cancel " + begin(0, minio.url(), "--bucket years --prefix 2025"));
+    run(0, "tasks cancel " + begin(0, minio.url(), "--bucket years --prefix 2026 --merge"));
+    assertThat(listHere("years"))
+        .hasSameElementsAs(all.stream().filter(entry -> !entry.key().equals("2027")).toList());
+
+    run(0, "import finish " + begin(0, minio.url(), "--move --bucket years --prefix 2026 --merge"));
+    assertThat(list(old, "years")).extracting(Entry::key).containsExactly("2025", "2027");
+
+    run(
+        0,
+        "import finish --accept-risk hidden-objects "
+            + begin(0, minio.url(), "--bucket years --merge"));
+    assertThat(listHere("years")).containsExactlyInAnyOrderElementsOf(all);
+    assertThat(run(1, "import start --prefix " + "ü".repeat(600) + " " + minio.url()))
+        .contains("at most 1024 bytes");
+  }
+
+  @Test
+  @Tag("long")
+  void nothingIsDeletedWhileACopyLacksAShard() throws Exception {
+    minio.run("mc mb --with-versioning s/degraded");
+    old.put("degraded", "key", new byte[300_000]);
+    put("degraded", "key", "current");
+    try (var proxy = new InterceptingProxy(minio.url())) {
+      proxy.before("HEAD /degraded/key", () -> run(0, "origins force disk-3 unhealthy --for 5m"));
+      var id = begin(0, proxy.url(), "--move --bucket degraded --detach");
+
+      await()
+          .atMost(Duration.ofSeconds(30))
+          .untilAsserted(
+              () -> assertThat(status(id).path("reason").asText()).contains("all their shards"));
+      assertThat(list(old, "degraded")).hasSize(2);
+
+      run(0, "origins force disk-3 measured");
+      run(0, "import status --wait " + id);
+      assertThat(list(old, "degraded")).hasSize(1);
+      run(0, "tasks cancel " + id);
+    }
+  }
+
+  @Test
+  @Tag("long")
+  void sourceThatIsThisStoreOrReplicatesLosesNothing() throws Exception {
+    minio.run("mc mb --with-versioning s/mirrored s/mirror s/itself");
+    for (var bucket : List.of("mirrored", "mirrored", "itself")) {
+      put(bucket, "key", "text");
+    }
+    minio.run(
+        "mc replicate add s/mirrored --remote-bucket $MC_HOST_s/mirror --replicate delete,delete-marker");
+    var replicated = begin(1, minio.url(), "--move --bucket mirrored");
+    assertThat(run(1, "import finish " + replicated)).contains("Remove the replication");
+    assertThat(list(old, "mirrored")).hasSize(2);
+    run(0, "tasks cancel " + replicated);
+
+    try (var proxy = new InterceptingProxy(minio.url())) {
+      var id = begin(0, proxy.url(), "--move --bucket itself");
+      // This store takes over MinIO's address, and serves the copy that was made ahead.
+      proxy.forwardTo(node.s3Url());
+      assertThat(run(1, "import finish " + id)).contains("this store itself");
+      assertThat(read("itself", "key")).isEqualTo("text");
+      run(0, "tasks cancel " + id);
+    }
+  }
+}
