@@ -15,6 +15,7 @@ paths:
       summary: Update the global policy; omitted fields keep their values
       tags: [expiry]
       x-permission: admin
+      x-risks: [weaker-class]
       parameters:
         - name: If-Match
           in: header
@@ -30,7 +31,7 @@ paths:
   /admin/policy/retention/dry-run:
     post:
       operationId: dryRunRetentionPolicy
-      summary: Show what a sweep would delete after a change of the global policy
+      summary: Show what a sweep would delete and move after a change of the global policy
       tags: [expiry]
       x-permission: admin
       requestBody:
@@ -56,6 +57,7 @@ paths:
       summary: Replace a bucket's rules; without any, the global rules apply
       tags: [expiry]
       x-permission: admin
+      x-risks: [weaker-class]
       x-bucket-action: s3:PutLifecycleConfiguration
       parameters:
         - name: If-Match
@@ -74,7 +76,7 @@ paths:
       - {name: name, in: path, required: true, description: Bucket name, schema: {type: string}}
     post:
       operationId: dryRunBucketRetentionPolicy
-      summary: Show what a sweep would delete after a change of a bucket's rules
+      summary: Show what a sweep would delete and move after a change of a bucket's rules
       tags: [expiry]
       x-permission: admin
       x-bucket-action: s3:PutLifecycleConfiguration
@@ -84,6 +86,18 @@ paths:
           application/json: {schema: {$ref: "#/components/schemas/BucketRetentionPolicy"}}
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/RetentionSweep"}}
+
+  /admin/storage-class-preview:
+    get:
+      operationId: previewBucketStorageClass
+      summary: Show what would move if a bucket had another storage class
+      tags: [storage-classes]
+      x-permission: admin
+      parameters:
+        - {name: bucket, in: query, required: true, description: Bucket name, schema: {type: string}}
+        - {name: storage_class, in: query, required: true, description: The new class, schema: {type: string}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/ClassMoves"}}
 
   /admin/policy/retention/sweep:
     get:
@@ -173,6 +187,7 @@ components:
         metrics:
           $ref: "#/components/schemas/Duration"
           description: How long stored metrics are kept; a dry run does not count them
+        warnings: {$ref: "#/components/schemas/TransitionWarnings"}
       additionalProperties: false
 
     BucketRetentionPolicy:
@@ -180,6 +195,7 @@ components:
       properties:
         version: {type: integer, minimum: 0, description: Equivalent to If-Match}
         rules: {type: array, maxItems: 1000, items: {$ref: "#/components/schemas/RetentionRule"}}
+        warnings: {$ref: "#/components/schemas/TransitionWarnings"}
       additionalProperties: false
 
     RetentionRule:
@@ -219,8 +235,60 @@ components:
             larger_than: {type: integer, title: size, minimum: 0, description: In bytes}
             smaller_than: {type: integer, title: size, minimum: 1, description: In bytes}
           additionalProperties: false
+        transitions:
+          type: array
+          maxItems: 10
+          description: If omitted, those of the stored rule with this id stay. An empty array removes them
+          items: {$ref: "#/components/schemas/StorageTransition"}
       required: [id, prefix]
       additionalProperties: false
+
+    StorageTransition:
+      type: object
+      description: Moves data to another storage class. Objects below 128 KiB stay, unless the filter has a size
+      properties:
+        storage_class: {type: string, description: The name of a class or one of its S3 names}
+        after:
+          $ref: "#/components/schemas/Duration"
+          description: The time since the version was created or, if noncurrent, replaced; 0 if omitted
+        at: {type: string, format: date-time, description: The time from which objects move at any age; replaces after}
+        noncurrent: {type: boolean, description: Moves noncurrent versions instead of current ones}
+        keep_noncurrent:
+          type: integer
+          minimum: 0
+          maximum: 100
+          description: How many of a key's newest noncurrent versions stay
+      required: [storage_class]
+      additionalProperties: false
+
+    ClassMoves:
+      type: object
+      description: Data that goes to another storage class. Shared data counts once
+      properties:
+        count: {type: integer}
+        bytes: {type: integer}
+        classes:
+          type: array
+          items:
+            type: object
+            properties:
+              from: {type: string}
+              to: {type: string}
+              count: {type: integer}
+              bytes: {type: integer}
+        seconds: {type: integer, description: 'In a dry run, how long it would take, if rates have been measured'}
+        seconds_is_minimum: {type: boolean, description: One of the classes has no measured rate yet}
+        sampled: {type: boolean, description: The figures are projected from a sample of the bucket}
+        monthly_cost_change:
+          type: number
+          description: In an administrator's dry run, if an origin of these classes has a `cost_per_gb`
+      required: [count, bytes, classes]
+      additionalProperties: false
+
+    TransitionWarnings:
+      type: array
+      items: {type: string}
+      description: Why transitions move nothing, as when their class does not exist here. Ignored in a request
 
     RetentionSweep:
       type: object
@@ -256,6 +324,8 @@ components:
               id: {type: string}
               bytes: {type: integer}
               rule: {type: string}
+        moves: {$ref: "#/components/schemas/ClassMoves"}
+        warnings: {$ref: "#/components/schemas/TransitionWarnings"}
         error: {type: [string, "null"]}
       required: [state, buckets_done, buckets_total, examined, expired, examples]
       additionalProperties: false

@@ -31,7 +31,7 @@ components:
           type: string
           enum:
             [scan, heal, restripe, drain, rebalance, catalog-rebuild, node, gc, compaction,
-             expiry, restore, object-move, import, journal-maintenance, journal-writer-check, key-rotation, backfill,
+             expiry, restore, object-move, overflow, import, journal-maintenance, journal-writer-check, key-rotation, backfill,
              tree-mirror,
              tree-verification, tree-heal, tree-write-replay, tree-upload-cleanup, alert-evaluation,
              alert-purge, outage-check, move-planning, tree-corruption-sync, origin-relocation,

@@ -119,6 +119,27 @@ public final class DurationEstimator {
         seconds, originId, limited ? EstimateBasis.LIMITED_READS : EstimateBasis.READS);
   }
 
+  /// Estimates how long these origins take to read their equal parts of a volume. Every origin is
+  /// taken to hold a shard of each segment.
+  public @Nullable TimeEstimate read(ShardVolume volume, Set<String> ids) {
+    var part =
+        new ShardVolume(volume.files(), volume.records(), volume.bytes() / Math.max(1, ids.size()));
+    return longest(
+        ids,
+        id -> {
+          var seconds = seconds(MeasuredActivity.DEEP_SCAN, id, part);
+          return seconds == null ? null : new TimeEstimate(seconds, id, EstimateBasis.READS);
+        });
+  }
+
+  /// Like [#read], for shards that are written and read back.
+  public @Nullable TimeEstimate write(ShardVolume volume, Set<String> ids) {
+    var read = read(volume, ids);
+    return read == null
+        ? null
+        : new TimeEstimate(REBUILD_PASSES * read.seconds(), read.originId(), read.basis());
+  }
+
   public ShardVolume toRebuild() {
     return workload.toRebuild();
   }

@@ -131,7 +131,7 @@ public final class PoolCapacity {
     return BucketLayout.of(bucket, small ? new ErasureLayout(1, layout.m()) : layout);
   }
 
-  LayoutCapacity capacityOf(BucketLayout layout, long storedBytes) {
+  public LayoutCapacity capacityOf(BucketLayout layout, long storedBytes) {
     var total = CapacityModel.ofTotalSpace(space.origins(), writeTopology());
     return new LayoutCapacity(
         layout,

@@ -17,6 +17,7 @@ import io.kintsugi.contract.retention.LifecycleDocument;
 import io.kintsugi.contract.retention.RetentionFilter;
 import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.contract.retention.RetentionRule;
+import io.kintsugi.contract.retention.StorageTransition;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.changelog.PolicyDocuments.StoredHealPolicy;
@@ -29,7 +30,9 @@ import io.kintsugi.core.changelog.PolicyDocuments.StoredRetentionPolicy;
 import io.kintsugi.core.changelog.PolicyDocuments.StoredRetentionRule;
 import io.kintsugi.core.changelog.PolicyDocuments.StoredScanPolicy;
 import io.kintsugi.core.changelog.PolicyDocuments.StoredSystemState;
+import io.kintsugi.core.changelog.PolicyDocuments.StoredTransition;
 import java.util.EnumSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Function;
@@ -221,7 +224,16 @@ public final class StoredPolicyCodec {
             : new StoredRetentionFilter(
                 filter.tags(), filter.largerThanBytes(), filter.smallerThanBytes()),
         rule.expireAt(),
-        rule.plainPrefix());
+        rule.plainPrefix(),
+        rule.transitions().stream()
+            .map(move ->
+                new StoredTransition(
+                    move.storageClass(),
+                    move.noncurrent(),
+                    move.afterMillis(),
+                    move.at(),
+                    move.keepNoncurrent()))
+            .toList());
   }
 
   private static RetentionRule fromStored(StoredRetentionRule rule) {
@@ -240,7 +252,16 @@ public final class StoredPolicyCodec {
             : new RetentionFilter(
                 filter.tags(), filter.largerThanBytes(), filter.smallerThanBytes()),
         rule.expireAt(),
-        rule.plainPrefix());
+        rule.plainPrefix(),
+        Objects.requireNonNullElse(rule.transitions(), List.<StoredTransition>of()).stream()
+            .map(move ->
+                new StorageTransition(
+                    move.storageClass(),
+                    move.noncurrent(),
+                    move.afterMillis(),
+                    move.at(),
+                    move.keepNoncurrent()))
+            .toList());
   }
 
   private static <A, B> Map<String, B> mapValues(Map<String, A> map, Function<A, B> convert) {

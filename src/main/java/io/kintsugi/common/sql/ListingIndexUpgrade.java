@@ -11,7 +11,8 @@ public final class ListingIndexUpgrade {
   /// SQL condition: an index is missing.
   public static final String IS_DUE =
       "(to_regclass('object_listed') IS NOT NULL OR to_regclass('version_time') IS NULL"
-          + " OR to_regclass('version_data') IS NULL OR to_regclass('segment_class') IS NULL)";
+          + " OR to_regclass('version_data') IS NULL OR to_regclass('segment_class') IS NULL"
+          + " OR to_regclass('segment_class_age') IS NULL)";
 
   private static final Logger LOG = LoggerFactory.getLogger(ListingIndexUpgrade.class);
   private static final int TIMEOUT_SECONDS = 86_400;
@@ -56,6 +57,13 @@ public final class ListingIndexUpgrade {
             "CREATE INDEX CONCURRENTLY segment_class_new ON segment (owner_id, storage_class)"
                 + " WHERE live AND owner_id <> write_id");
         statement.execute("ALTER INDEX segment_class_new RENAME TO segment_class");
+      }
+      if (statement.executeQuery(lock + "to_regclass('segment_class_age') IS NULL").next()) {
+        statement.execute("DROP INDEX CONCURRENTLY IF EXISTS segment_class_age_new");
+        statement.execute(
+            "CREATE INDEX CONCURRENTLY segment_class_age_new ON segment (storage_class, created, write_id)"
+                + " WHERE live AND storage_class <> 'STANDARD'");
+        statement.execute("ALTER INDEX segment_class_age_new RENAME TO segment_class_age");
       }
     } catch (SQLException e) {
       LOG.warn("Listing index not replaced, the next start tries again error={}", e.getMessage());

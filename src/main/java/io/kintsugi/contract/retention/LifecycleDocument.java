@@ -7,4 +7,7 @@ import org.jspecify.annotations.Nullable;
 /// rules may have been changed or removed through another API since.
 ///
 /// @param transitionMinimumSize the header `x-amz-transition-default-minimum-object-size`, if any
-public record LifecycleDocument(String xml, @Nullable String transitionMinimumSize) {}
+public record LifecycleDocument(String xml, @Nullable String transitionMinimumSize) {
+  /// The value of the header that lets small objects move to GLACIER and DEEP_ARCHIVE.
+  public static final String MINIMUM_VARIES = "varies_by_storage_class";
+}

@@ -109,6 +109,8 @@ public final class RetentionContract {
   /// values.
   ///
   /// @param document the source of `rules`. Other rules without one discard the stored document.
+  /// @param author null for rules that are copied from elsewhere. Their transitions are not
+  ///   refused, but move data only to classes that need no approval.
   public record ChangeRetentionPolicy(
       @Nullable String bucket,
       @Nullable Long expectedVersion,
@@ -117,9 +119,50 @@ public final class RetentionContract {
       @Nullable Long alertsMillis,
       @Nullable Long auditMillis,
       @Nullable Long metricsMillis,
-      @Nullable LifecycleDocument document) {
+      @Nullable LifecycleDocument document,
+      @Nullable RuleAuthor author) {
     public ChangeRetentionPolicy {
       rules = rules == null ? null : List.copyOf(rules);
+    }
+
+    public ChangeRetentionPolicy(
+        @Nullable String bucket,
+        @Nullable Long expectedVersion,
+        @Nullable List<RetentionRule> rules,
+        @Nullable Long tasksMillis,
+        @Nullable Long alertsMillis,
+        @Nullable Long auditMillis,
+        @Nullable Long metricsMillis,
+        @Nullable LifecycleDocument document) {
+      this(
+          bucket,
+          expectedVersion,
+          rules,
+          tasksMillis,
+          alertsMillis,
+          auditMillis,
+          metricsMillis,
+          document,
+          null);
+    }
+
+    public ChangeRetentionPolicy withRules(
+        List<RetentionRule> newRules, @Nullable RuleAuthor newAuthor) {
+      return new ChangeRetentionPolicy(
+          bucket,
+          expectedVersion,
+          newRules,
+          tasksMillis,
+          alertsMillis,
+          auditMillis,
+          metricsMillis,
+          document,
+          newAuthor);
+    }
+
+    /// Returns the change that leaves a policy as it is.
+    public static ChangeRetentionPolicy none(@Nullable String bucket) {
+      return new ChangeRetentionPolicy(bucket, null, null, null, null, null, null, null);
     }
 
     public static ChangeRetentionPolicy ofBucket(String bucket, List<RetentionRule> rules) {
@@ -208,6 +251,8 @@ public final class RetentionContract {
   /// The progress or result of a sweep or dry run.
   ///
   /// @param examples the first items that a dry run found
+  /// @param moves the data that transitions have given another class
+  /// @param warnings the first reasons for which transitions have moved nothing
   /// @param error the first failure
   public record SweepReport(
       SweepState state,
@@ -218,10 +263,14 @@ public final class RetentionContract {
       long examined,
       List<ExpiryTotal> totals,
       List<ExpiredItem> examples,
+      List<ClassMove> moves,
+      List<String> warnings,
       @Nullable String error) {
     public SweepReport {
       totals = List.copyOf(totals);
       examples = List.copyOf(examples);
+      moves = List.copyOf(moves);
+      warnings = List.copyOf(warnings);
     }
   }
 

@@ -30,4 +30,8 @@ public record RetentionPolicy(
   public RetentionPolicy {
     rules = List.copyOf(rules);
   }
+
+  public boolean hasTransitions() {
+    return rules.stream().anyMatch(rule -> !rule.transitions().isEmpty());
+  }
 }

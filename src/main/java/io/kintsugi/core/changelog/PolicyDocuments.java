@@ -1,5 +1,6 @@
 package io.kintsugi.core.changelog;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -80,7 +81,15 @@ public final class PolicyDocuments {
       @Nullable Long abortUploadsAfterMillis,
       @Nullable StoredRetentionFilter filter,
       @Nullable Instant expireAt,
-      boolean plainPrefix) {}
+      boolean plainPrefix,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) @Nullable List<StoredTransition> transitions) {}
+
+  public record StoredTransition(
+      String storageClass,
+      boolean noncurrent,
+      long afterMillis,
+      @Nullable Instant at,
+      int keepNoncurrent) {}
 
   public record StoredRetentionFilter(
       Map<String, String> tags, @Nullable Long largerThanBytes, @Nullable Long smallerThanBytes) {}

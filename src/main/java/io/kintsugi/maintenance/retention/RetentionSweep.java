@@ -46,7 +46,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// One pass over buckets and history, which either deletes what has expired or only counts it.
+/// One pass over buckets and history, which either deletes what has expired and applies
+/// transitions, or only counts both.
 ///
 /// A sweep keeps no durable state. Each page is one catalog transaction, so the next sweep repeats
 /// an interrupted one safely. A failure in one bucket does not stop the others.
@@ -72,6 +73,7 @@ final class RetentionSweep {
   private final Instant started;
   private final Map<ExpiryKind, ExpiryTotal> totals = new EnumMap<>(ExpiryKind.class);
   private final List<ExpiredItem> examples = new ArrayList<>();
+  private final TransitionSweep transitions;
   private SweepState state = SweepState.RUNNING;
   private @Nullable Instant ended;
   private @Nullable String error;
@@ -94,6 +96,7 @@ final class RetentionSweep {
     dryRun = term == null;
     epoch = term == null ? 0 : term.epoch();
     started = env.clock().instant();
+    transitions = new TransitionSweep(env.bus(), this::mayContinue);
   }
 
   /// Fails if any step has failed, and with CANCELLED if the sweep was cancelled.
@@ -105,6 +108,7 @@ final class RetentionSweep {
               }
               applySavedPolicies();
               countAbandonedUploads();
+              applyTransitions();
             })
         .transform(result -> {
           if (result.failed()) {
@@ -181,9 +185,11 @@ final class RetentionSweep {
         ended,
         bucketsDone,
         bucketsTotal,
-        examined,
+        examined + transitions.examined(),
         List.copyOf(totals.values()),
         examples,
+        transitions.moves(),
+        transitions.warnings(),
         error);
   }
 
@@ -209,16 +215,48 @@ final class RetentionSweep {
         ExpiryKind.UPLOADS, RetentionContract.EXPIRE_IDLE_UPLOADS, MAX_UPLOAD_IDLE_TIME.toMillis());
   }
 
+  /// Comes last, so that nothing moves which the sweep has deleted.
+  private void applyTransitions() {
+    if (term == null || !isRunning()) {
+      return;
+    }
+    for (var bucket : transitions.listBuckets()) {
+      try {
+        transitions.apply(bucket, epoch, this::pause);
+        onProgress.run();
+      } catch (KintsugiException e) {
+        recordFailure("transitions of bucket " + bucket.label(), e);
+      }
+    }
+  }
+
+  private void pause() {
+    onProgress.run();
+    if (term != null) {
+      term.sleep(PAGE_DELAY);
+    }
+  }
+
   private void preview(ChangeRetentionPolicy change) {
     var policy = env.bus().call(RetentionContract.PREVIEW_RETENTION_POLICY, change);
     var bucket = change.bucket();
+    if (policy.hasTransitions()) {
+      transitions.check(change);
+    }
     if (bucket == null) {
       sweepHistory(policy);
       expireHistory(ExpiryKind.TASKS, RetentionContract.COUNT_EXPIRED_TASKS, policy.tasksMillis());
-      sweepBuckets(listBuckets().withGlobalRules(), policy.rules());
+      previewBuckets(listBuckets().withGlobalRules(), policy);
     } else {
       var effective = policy.rules().isEmpty() ? loadGlobalPolicy() : policy;
-      sweepBuckets(List.of(bucket), effective.rules());
+      previewBuckets(List.of(bucket), effective);
+    }
+  }
+
+  private void previewBuckets(List<String> buckets, RetentionPolicy policy) {
+    sweepBuckets(buckets, policy.rules());
+    if (policy.hasTransitions()) {
+      buckets.forEach(bucket -> transitions.preview(bucket, policy));
     }
   }
 
@@ -355,6 +393,9 @@ final class RetentionSweep {
     end(error == null ? SweepState.COMPLETED : unfinished);
     if (!dryRun && totals.values().stream().anyMatch(total -> total.count() > 0)) {
       LOG.info("Expiry sweep ended state={} deleted={}", state, totals.values());
+    }
+    if (!dryRun && !transitions.moves().isEmpty()) {
+      LOG.info("Transitions assigned moves={}", transitions.moves());
     }
   }
 

@@ -10,7 +10,8 @@ import io.vertx.core.Future;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/// Runs sweeps, restores and moves on one node of the cluster, and dry runs of sweeps on any node.
+/// Runs sweeps, restores, moves and overflows on one node of the cluster, and dry runs of sweeps on
+/// any node.
 public final class RetentionVerticle extends FeatureVerticle<RetentionVerticle.Settings> {
   /// The timing of the sweeps.
   ///
@@ -50,6 +51,7 @@ public final class RetentionVerticle extends FeatureVerticle<RetentionVerticle.S
               new SweepScheduler(term).start(initialDelay, period);
               new BucketRestoreRunner(term).start();
               new ObjectMoveRunner(term).start();
+              new OverflowRunner(term).start();
               return Future.succeededFuture();
             });
     return runner.start().compose(_ -> env.bus().registered());

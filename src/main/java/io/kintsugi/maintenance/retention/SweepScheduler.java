@@ -16,7 +16,8 @@ import org.jspecify.annotations.Nullable;
 /// Starts sweeps periodically and on request, on the node that holds the lease.
 final class SweepScheduler {
   private static final SweepReport NO_SWEEP =
-      new SweepReport(SweepState.IDLE, null, null, 0, 0, 0, List.of(), List.of(), null);
+      new SweepReport(
+          SweepState.IDLE, null, null, 0, 0, 0, List.of(), List.of(), List.of(), List.of(), null);
 
   private final LeaseTerm term;
   private final PeriodicJob job;

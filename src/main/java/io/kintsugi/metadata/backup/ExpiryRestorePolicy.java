@@ -70,6 +70,7 @@ final class ExpiryRestorePolicy {
         rule.abortUploadsAfterMillis(),
         rule.filter(),
         rule.expireAt(),
-        rule.plainPrefix());
+        rule.plainPrefix(),
+        rule.transitions());
   }
 }

@@ -9,6 +9,7 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
 import io.kintsugi.contract.metadata.BackupContract.BackupPage;
 import io.kintsugi.contract.metadata.BackupDifference.State;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.ChangePool;
 import io.kintsugi.contract.retention.RetentionContract;
@@ -27,6 +28,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.TreeSet;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -130,6 +132,9 @@ final class PolicyBackup {
          SELECT FROM json_to_recordset(?::json) AS s(bucket text, created timestamptz)
           WHERE s.bucket = b.name AND b.created <= s.created + interval '1 millisecond')
       """;
+
+  private static final String FIND_CLASS =
+      "SELECT name FROM storage_class, (SELECT ?::text) given(wanted) WHERE name = wanted OR upper(wanted) = ANY(s3_names)";
 
   private static final String NEWER_POOL_POLICY =
       """
@@ -242,6 +247,9 @@ final class PolicyBackup {
     for (var policy : findChanged(connection, dump, plan)) {
       var json = policy.kind().equals(RETENTION) ? policy.content() : null;
       boolean isGlobal = policy.bucket().isEmpty();
+      if (json != null) {
+        warnOfMissingClasses(connection, policy.bucket(), json, plan);
+      }
       boolean hasOwnRules =
           json != null && !isGlobal && !new JsonObject(json).getJsonArray("rules").isEmpty();
       if (json == null || (hasOwnRules && !guard.hasContent(policy.bucket()))) {
@@ -289,6 +297,27 @@ final class PolicyBackup {
         .filter(change -> add(change, plan))
         .map(change -> change.next().name())
         .toList();
+  }
+
+  /// Such rules are restored as they are, so that their expiry applies.
+  private static void warnOfMissingClasses(
+      Connection connection, String bucket, String json, RestorePlan plan) throws SQLException {
+    if (!json.contains("\"transitions\"")) {
+      return;
+    }
+    var names = new TreeSet<String>();
+    for (var rule : decodeUnversioned(json).rules()) {
+      rule.transitions()
+          .forEach(transition -> names.add(StorageClass.normalize(transition.storageClass())));
+    }
+    names.remove(StorageClass.STANDARD);
+    for (var name : names) {
+      if (queryText(connection, FIND_CLASS, name) == null) {
+        plan.warn(
+            "The %s move data to storage class %s, which does not exist here yet. Until it does, they apply without those transitions."
+                .formatted(bucket.isEmpty() ? "global rules" : "rules of bucket " + bucket, name));
+      }
+    }
   }
 
   /// @param exact whether `next` is what the backup has

@@ -294,7 +294,7 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
         dispatcher, databases, counters, buckets, cap, settings().publicAcls());
     CatalogObjectHandlers.register(dispatcher, databases, integrity, cap, tuning.leaseMillis());
     CatalogTreeHandlers.register(dispatcher, databases);
-    CatalogRetentionHandlers.register(dispatcher, databases);
+    CatalogRetentionHandlers.register(dispatcher, databases, counters);
     new BucketRestoreRepository(databases.general(), env, cap).register(dispatcher);
     new ObjectMoveRepository(databases.general(), env, cap).register(dispatcher);
     ImportTaskRepository.register(dispatcher, db);

@@ -62,6 +62,37 @@ class MaintenanceDashboardIT extends DashboardFixture {
         .doesNotContainKey("noncurrent_after");
   }
 
+  @Test
+  void editOfARuleKeepsItsTransitionsUntilTheyAreRemoved() {
+    var path = "/admin/policy/retention/buckets/photos";
+    var rules =
+        """
+        {"rules": [{"id": "old", "prefix": "old/", "transitions": [
+          {"storage_class": "STANDARD", "at": "2030-01-01T06:00:00Z"}]}]}
+        """;
+    admin("PUT", path, rules);
+    open("buckets?bucket=photos&settings=lifecycle");
+    browser.click("Edit");
+    browser.type("[name=expire_after]", "900d");
+    browser.click("Add a transition");
+    browser.select("move_kind_1", "Old versions");
+    browser.type("[name=move_class_1]", "standard");
+    browser.type("[name=move_time_1]", "7d");
+    browser.type("[name=move_keep_1]", "2");
+    browser.assertAccessibleInBothThemes();
+    previewAndSave();
+    browser.awaitText("#rules", "Old versions beyond the newest 2 move to standard after 7d");
+    browser.awaitText("#rules", "Objects move to STANDARD from 2030-01-01T06:00:00Z");
+
+    browser.click("Edit");
+    browser.click("Remove this transition");
+    browser.click("Remove this transition");
+    previewAndSave();
+    assertThat(admin("GET", path, null).getJsonArray("rules").getJsonObject(0).getMap())
+        .containsEntry("expire_after", "900d")
+        .doesNotContainKey("transitions");
+  }
+
   private void previewAndSave() {
     browser.click("Preview");
     browser.click("Save");

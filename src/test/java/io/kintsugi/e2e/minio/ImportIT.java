@@ -173,7 +173,8 @@ class ImportIT {
         "lifecycle",
         "<LifecycleConfiguration><Rule><ID>old</ID><Status>Enabled</Status><Prefix>tmp</Prefix>"
             + "<Expiration><Days>1</Days></Expiration>"
-            + "<Transition><Days>1</Days></Transition></Rule></LifecycleConfiguration>");
+            + "<Transition><Days>1</Days><StorageClass>WARM</StorageClass></Transition>"
+            + "</Rule></LifecycleConfiguration>");
     bucket.settings.put(
         "tagging", "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>");
     bucket.settings.put(
@@ -201,6 +202,7 @@ class ImportIT {
     var dryRun = run(0, "start " + source.url() + " --bucket records --dry-run");
     assertThat(dryRun.at("/pass/copied").asInt()).isEqualTo(7);
     assertThat(issues(dryRun)).containsExactly("setting ", "setting ");
+    assertThat(dryRun.at("/pass/issues").toString()).contains("class WARM does not exist here");
     node.rest().expectError("GET", "/api/v1/buckets/records", 404);
     var id = begin(0, "records");
     sweep();
@@ -217,6 +219,9 @@ class ImportIT {
             s3().getObjectTagging(r -> r.bucket("records").key("big").versionId(big.id)).tagSet())
         .hasSize(1);
     assertThat(s3().getBucketTagging(r -> r.bucket("records")).tagSet()).hasSize(1);
+    var rules = node.rest().get("/admin/policy/retention/buckets/records");
+    assertThat(rules.at("/rules/0/expire_after").asText()).isEqualTo("24h");
+    assertThat(rules.at("/warnings/0").asText()).contains("warm does not exist here");
     assertThatThrownBy(
             () -> s3().deleteObject(r -> r.bucket("records").key("big").versionId(big.id)))
         .isInstanceOf(S3Exception.class);

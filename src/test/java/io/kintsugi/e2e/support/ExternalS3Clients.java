@@ -137,6 +137,15 @@ public final class ExternalS3Clients {
   /// Runs the MinIO client with the node as alias `kintsugi`, asserts success and returns its
   /// output.
   public String mc(String... args) throws Exception {
+    return runMc(List.of(), args);
+  }
+
+  public String mcWithInput(String input, String... args) throws Exception {
+    Files.writeString(workDir.resolve("mc-input"), input);
+    return runMc(List.of("sh", "-c", "exec \"$@\" < mc-input", "sh"), args);
+  }
+
+  private String runMc(List<String> wrapper, String... args) throws Exception {
     var credentials = NodeS3Client.ACCESS_KEY + ":" + NodeS3Client.SECRET_KEY + "@";
     var runner =
         new CommandRunner(workDir)
@@ -145,7 +154,8 @@ public final class ExternalS3Clients {
     // On Debian, mc is Midnight Commander.
     for (var program : List.of("minio-client", "mc")) {
       if (runner.run("sh", "-c", program + " --version").output().contains("MinIO")) {
-        var command = new ArrayList<>(List.of(program));
+        var command = new ArrayList<>(wrapper);
+        command.add(program);
         command.addAll(Arrays.asList(args));
         return runner.runChecked(command.toArray(String[]::new));
       }

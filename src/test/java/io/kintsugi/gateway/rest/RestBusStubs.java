@@ -410,7 +410,17 @@ public final class RestBusStubs {
     var totals = List.of(new RetentionContract.ExpiryTotal(ExpiryKind.OBJECTS, 1, 100));
     var report =
         new RetentionContract.SweepReport(
-            RetentionContract.SweepState.COMPLETED, AT, AT, 1, 1, 2, totals, List.of(), null);
+            RetentionContract.SweepState.COMPLETED,
+            AT,
+            AT,
+            1,
+            1,
+            2,
+            totals,
+            List.of(),
+            List.of(),
+            List.of(),
+            null);
     stub(RetentionContract.DRY_RUN, _ -> report);
     stub(RetentionContract.ABORT_UPLOADS, _ -> report);
     stub(RetentionContract.START_SWEEP, _ -> report);

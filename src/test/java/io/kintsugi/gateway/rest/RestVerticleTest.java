@@ -268,6 +268,10 @@ class RestVerticleTest extends RestFixture {
         // See StorageClassAdministrationIT.
         continue;
       }
+      if (template.equals("/admin/storage-class-preview")) {
+        // See LifecycleTransitionIT.
+        continue;
+      }
       if (template.startsWith("/api/v1/replication")) {
         // See ReplicationResourceTest.
         continue;

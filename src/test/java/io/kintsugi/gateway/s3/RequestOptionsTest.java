@@ -224,8 +224,6 @@ class RequestOptionsTest {
         versioning.formatted("<ExcludedPrefixes><Prefix>tmp/</Prefix></ExcludedPrefixes>"),
         versioning.formatted("<ExcludeFolders>true</ExcludeFolders>"),
         versioning.formatted("<PurgeOnDelete>Enabled</PurgeOnDelete>"),
-        rule.formatted(expiry + "<Transition><Days>1</Days></Transition>"),
-        rule.formatted(expiry + "<NoncurrentVersionTransition/>"),
         rule.formatted(expiry + "<DelMarkerExpiration><Days>1</Days></DelMarkerExpiration>"),
         rule.formatted(
             "<Expiration><Days>1</Days><ExpiredObjectAllVersions>true</ExpiredObjectAllVersions></Expiration>"),

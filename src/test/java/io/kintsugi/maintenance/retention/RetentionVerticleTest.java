@@ -20,6 +20,7 @@ import io.kintsugi.contract.retention.RetentionContract.SweepReport;
 import io.kintsugi.contract.retention.RetentionContract.SweepRequest;
 import io.kintsugi.contract.retention.RetentionContract.SweepState;
 import io.kintsugi.contract.retention.RetentionPolicy;
+import io.kintsugi.contract.retention.TransitionContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -54,6 +55,9 @@ class RetentionVerticleTest {
   @BeforeEach
   void stubCatalog() {
     leases.register(bus);
+    bus.handle(
+        TransitionContract.LIST_TRANSITION_BUCKETS,
+        _ -> Future.succeededFuture(new TransitionContract.TransitionBuckets(List.of())));
     bus.handle(
         RetentionContract.GET_RETENTION_POLICY,
         _ -> Future.succeededFuture(RetentionPolicy.DEFAULT));

@@ -20,6 +20,7 @@ public enum TaskKind implements LabeledEnum {
   EXPIRY(Scope.CLUSTER, "retention"),
   RESTORE(Scope.CLUSTER, "retention"),
   OBJECT_MOVE(Scope.CLUSTER, "retention"),
+  OVERFLOW(Scope.CLUSTER, "retention"),
   IMPORT(Scope.CLUSTER, "import"),
   JOURNAL_MAINTENANCE(Scope.CLUSTER, "journal"),
   JOURNAL_WRITER_CHECK(Scope.CLUSTER, "journal"),

@@ -12,6 +12,8 @@ import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets.Selection;
 import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract.ListStorageClasses;
 import io.kintsugi.contract.model.bucket.BucketNames;
 import io.kintsugi.contract.model.bucket.BucketUsage;
 import io.kintsugi.contract.notification.CatalogNotificationContract;
@@ -30,10 +32,11 @@ import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.lang.management.ManagementFactory;
 import java.util.List;
+import java.util.Locale;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
-/// Translates `mc admin info` and `mc quota`.
+/// Translates `mc admin info`, `mc quota` and `mc ilm tier ls`.
 final class MinioStoreCalls {
   private final RuntimeEnvironment env;
 
@@ -44,6 +47,7 @@ final class MinioStoreCalls {
   List<MinioAdminRoute> routes() {
     return List.of(
         plain("GET info", "getStatus", _ -> describeStore()),
+        plain("GET tier", "listStorageClasses", _ -> listTiers()),
         plain("GET get-bucket-quota", "getBucket", this::getQuota),
         plain("PUT set-bucket-quota", "putBucket", this::setQuota));
   }
@@ -83,6 +87,29 @@ final class MinioStoreCalls {
             new UpdateBucket(
                 bucketOf(call), null, null, null, null, null, null, quota, null, null, null, null))
         .mapEmpty();
+  }
+
+  /// Presents each storage class as a tier, with its origins as the endpoint.
+  private Future<?> listTiers() {
+    return env.bus()
+        .request(CatalogStorageClassContract.LIST_STORAGE_CLASSES, new ListStorageClasses())
+        .map(list ->
+            list.classes().stream()
+                .map(each ->
+                    JsonObject.of(
+                        "Version",
+                        "v1",
+                        "Type",
+                        "s3",
+                        "Name",
+                        each.name().toUpperCase(Locale.ROOT),
+                        "S3",
+                        JsonObject.of(
+                            "Endpoint",
+                            String.join(",", each.origins()),
+                            "StorageClass",
+                            each.name())))
+                .toList());
   }
 
   /// Presents the pool as one erasure set, whose drives are the origins.

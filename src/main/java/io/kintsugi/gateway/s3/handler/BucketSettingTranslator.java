@@ -88,16 +88,9 @@ public final class BucketSettingTranslator {
     for (int i = 0; i < elements.size(); i++) {
       var element = elements.get(i);
       var id = requireNonNullElse(element.childText("ID"), "rule-" + (i + 1));
-      var kept =
-          element.children().stream().filter(child -> !TRANSITIONS.contains(child.name())).toList();
-      if (kept.size() < element.children().size()) {
-        omissions.add(
-            "The transitions of rule " + id + " were left out, since there are no tiers.");
-      }
       try {
-        var rule =
-            LifecycleXml.parseRule(new XmlElement("Rule", Map.of(), "", kept), "rule-" + (i + 1));
-        if (hasAction(rule)) {
+        var rule = toRule(element, "rule-" + (i + 1), omissions);
+        if (rule.hasAction()) {
           rules.add(rule);
         }
       } catch (S3GatewayException e) {
@@ -107,12 +100,17 @@ public final class BucketSettingTranslator {
     return rules;
   }
 
-  private static boolean hasAction(RetentionRule rule) {
-    return rule.expireAfterMillis() != null
-        || rule.expireAt() != null
-        || rule.noncurrentAfterMillis() != null
-        || rule.keepNoncurrent() > 0
-        || rule.removeDeleteMarkers()
-        || rule.abortUploadsAfterMillis() != null;
+  /// A transition that is not understood does not take the rule's expiry with it.
+  private static RetentionRule toRule(
+      XmlElement element, String defaultId, List<String> omissions) {
+    try {
+      return LifecycleXml.parseRule(element, defaultId);
+    } catch (S3GatewayException e) {
+      var kept =
+          element.children().stream().filter(child -> !TRANSITIONS.contains(child.name())).toList();
+      var rule = LifecycleXml.parseRule(new XmlElement("Rule", Map.of(), "", kept), defaultId);
+      omissions.add("The transitions of rule " + rule.id() + " were left out: " + e.text());
+      return rule;
+    }
   }
 }

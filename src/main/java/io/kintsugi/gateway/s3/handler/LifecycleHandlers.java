@@ -5,7 +5,11 @@ import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionContract.GetRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionPolicy;
+import io.kintsugi.contract.retention.RuleAuthor;
+import io.kintsugi.contract.risk.AcceptedRisks;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.s3.http.BufferedRequestBody;
@@ -23,12 +27,11 @@ import org.jspecify.annotations.Nullable;
 public final class LifecycleHandlers {
   private static final int MAX_DOCUMENT_BYTES = 512 * 1024;
 
-  /// Concerns only transitions, so it is stored and returned without having an effect.
   private static final String MINIMUM_SIZE_HEADER = "x-amz-transition-default-minimum-object-size";
 
   /// The first is the default.
   private static final List<String> MINIMUM_SIZES =
-      List.of("all_storage_classes_128K", "varies_by_storage_class");
+      List.of("all_storage_classes_128K", LifecycleDocument.MINIMUM_VARIES);
 
   private final RuntimeEnvironment env;
 
@@ -71,8 +74,12 @@ public final class LifecycleHandlers {
         .compose(parsed ->
             exchange.compute(() -> {
               exchange.access().requireLifecycleRules(parsed.rules());
+              var rules = parsed.rules();
+              var author =
+                  RuleAuthor.of(rules, context.authenticated().principal(), AcceptedRisks.NONE);
               return ChangeRetentionPolicy.ofBucket(
-                  bucket, parsed.rules(), new LifecycleDocument(parsed.xml(), minimumSize));
+                      bucket, rules, new LifecycleDocument(parsed.xml(), minimumSize))
+                  .withRules(rules, author);
             }))
         .compose(this::save)
         .onSuccess(_ -> {
@@ -103,6 +110,14 @@ public final class LifecycleHandlers {
         .request(RetentionContract.CHANGE_RETENTION_POLICY, change)
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
+          if (Risk.refusedBy(cause) != null) {
+            throw S3GatewayException.invalidRequest(
+                failure.text()
+                    + " S3 cannot accept that risk. Save a transition to that class in the dashboard or on the command line first ('kintsugi expiry add ID --bucket BUCKET --prefix PREFIX --transition CLASS=WHEN --accept-risk weaker-class').");
+          }
+          if (failure.is(FailureReason.STORAGE_CLASS)) {
+            throw S3GatewayException.of(S3ErrorCode.INVALID_STORAGE_CLASS, failure.text());
+          }
           boolean invalid =
               failure.is(FailureCode.INVALID_REQUEST) || failure.is(FailureCode.VALIDATION_ERROR);
           return Future.failedFuture(

@@ -3,6 +3,7 @@ package io.kintsugi.gateway.s3.protocol;
 import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.contract.retention.RetentionFilter;
 import io.kintsugi.contract.retention.RetentionRule;
+import io.kintsugi.contract.retention.StorageTransition;
 import java.math.BigInteger;
 import java.time.Duration;
 import java.time.Instant;
@@ -31,6 +32,8 @@ public final class LifecycleXml {
   private static final String LARGER = "ObjectSizeGreaterThan";
   private static final String SMALLER = "ObjectSizeLessThan";
   private static final String KEEP = "NewerNoncurrentVersions";
+  private static final String TRANSITION = "Transition";
+  private static final String NONCURRENT_TRANSITION = "NoncurrentVersionTransition";
 
   /// Part of a configuration that was read from MinIO.
   private static final String MINIO_TIMESTAMP = "ExpiryUpdatedAt";
@@ -145,12 +148,28 @@ public final class LifecycleXml {
             .put(KEEP, rule.keepNoncurrent() == 0 ? null : rule.keepNoncurrent())
             .close();
       }
+      rule.transitions().forEach(transition -> writeTransition(xml, transition));
       if (rule.abortUploadsAfterMillis() != null) {
         xml.open(ABORT).put("DaysAfterInitiation", toDays(rule.abortUploadsAfterMillis())).close();
       }
       xml.close();
     }
     return xml;
+  }
+
+  private static void writeTransition(XmlWriter xml, StorageTransition transition) {
+    var days = toDays(transition.afterMillis());
+    if (transition.noncurrent()) {
+      int keep = transition.keepNoncurrent();
+      xml.open(NONCURRENT_TRANSITION)
+          .put("NoncurrentDays", days)
+          .put(KEEP, keep == 0 ? null : keep);
+    } else {
+      xml.open(TRANSITION)
+          .put("Days", transition.at() == null ? days : null)
+          .put("Date", transition.at());
+    }
+    xml.put("StorageClass", transition.storageClass()).close();
   }
 
   private static void writeFilter(XmlWriter xml, RetentionRule rule) {
@@ -228,11 +247,15 @@ public final class LifecycleXml {
     requireNotZero("Days", rule.expireAfterMillis());
     requireNotZero("NoncurrentDays", rule.noncurrentAfterMillis());
     requireNotZero("DaysAfterInitiation", rule.abortUploadsAfterMillis());
-    var date = rule.expireAt();
+    requireMidnight(rule.expireAt());
+    rule.transitions().forEach(transition -> requireMidnight(transition.at()));
+    return rule;
+  }
+
+  private static void requireMidnight(@Nullable Instant date) {
     if (date != null && !date.truncatedTo(ChronoUnit.DAYS).equals(date)) {
       throw invalidDate();
     }
-    return rule;
   }
 
   private static void requireNotZero(String element, @Nullable Long millis) {
@@ -246,7 +269,16 @@ public final class LifecycleXml {
   }
 
   private static RetentionRule readRule(XmlElement element, String defaultId) {
-    var rule = fields(element, "ID", "Status", "Prefix", "Filter", "Expiration", NONCURRENT, ABORT);
+    var transitions = new ArrayList<StorageTransition>();
+    var others = new ArrayList<XmlElement>();
+    for (var child : children(element)) {
+      switch (child.name()) {
+        case TRANSITION -> transitions.add(readTransition(child));
+        case NONCURRENT_TRANSITION -> transitions.add(readNoncurrentTransition(child));
+        default -> others.add(child);
+      }
+    }
+    var rule = fields(others, "ID", "Status", "Prefix", "Filter", "Expiration", NONCURRENT, ABORT);
     var expiration = fields(rule.get("Expiration"), "Days", "Date", MARKER);
     var noncurrent = fields(rule.get(NONCURRENT), "NoncurrentDays", KEEP);
     var abort = fields(rule.get(ABORT), "DaysAfterInitiation");
@@ -263,7 +295,8 @@ public final class LifecycleXml {
             && Set.of(MARKER).containsAll(expiration.keySet())
             && !removesMarkers
             && noncurrent.isEmpty()
-            && abort.isEmpty();
+            && abort.isEmpty()
+            && transitions.isEmpty();
     return new RetentionRule(
         id.isEmpty() ? defaultId : id,
         choice("Status", text(rule.get("Status")), "Enabled", "Disabled") && !idle,
@@ -278,7 +311,43 @@ public final class LifecycleXml {
             parseSize(single(conditions, LARGER)),
             parseSize(single(conditions, SMALLER))),
         parseDate(expiration.get("Date")),
-        rule.containsKey("Prefix") && !rule.containsKey("Filter"));
+        rule.containsKey("Prefix") && !rule.containsKey("Filter"),
+        transitions);
+  }
+
+  /// MinIO's clients send zero days beside a date, and may leave out the days if they are zero.
+  private static StorageTransition readTransition(XmlElement element) {
+    var fields = fields(element, "Days", "Date", "StorageClass");
+    long afterMillis = parseTransitionAge(fields.get("Days"));
+    if (afterMillis > 0 && fields.containsKey("Date")) {
+      throw XmlElement.malformed("A Transition has either Days or a Date.");
+    }
+    return new StorageTransition(
+        readStorageClass(element, fields), false, afterMillis, parseDate(fields.get("Date")), 0);
+  }
+
+  private static StorageTransition readNoncurrentTransition(XmlElement element) {
+    var fields = fields(element, "NoncurrentDays", KEEP, "StorageClass");
+    return StorageTransition.ofNoncurrent(
+        readStorageClass(element, fields),
+        parseTransitionAge(fields.get("NoncurrentDays")),
+        parseCount(fields.get(KEEP)));
+  }
+
+  private static String readStorageClass(XmlElement transition, Map<String, XmlElement> fields) {
+    var name = text(fields.get("StorageClass")).strip();
+    if (name.isEmpty()) {
+      throw XmlElement.malformed("A " + transition.name() + " needs a StorageClass.");
+    }
+    return name;
+  }
+
+  private static long parseTransitionAge(@Nullable XmlElement days) {
+    if (days != null && !text(days).strip().matches("0|[1-9][0-9]{0,8}")) {
+      throw S3GatewayException.invalidArgument(
+          days.name() + " must be zero or a positive integer.", days.name());
+    }
+    return parseCount(days) * DAY_MILLIS;
   }
 
   /// As in MinIO, a number of versions to keep needs no age.
@@ -408,8 +477,12 @@ public final class LifecycleXml {
   }
 
   private static Map<String, XmlElement> fields(@Nullable XmlElement parent, String... supported) {
+    return fields(parent == null ? List.of() : children(parent), supported);
+  }
+
+  private static Map<String, XmlElement> fields(List<XmlElement> children, String... supported) {
     var fields = new HashMap<String, XmlElement>();
-    for (var child : parent == null ? List.<XmlElement>of() : children(parent)) {
+    for (var child : children) {
       if (!List.of(supported).contains(child.name())) {
         throw unsupported(child);
       }

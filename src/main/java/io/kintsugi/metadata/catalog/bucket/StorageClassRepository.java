@@ -41,6 +41,8 @@ public final class StorageClassRepository {
       SELECT 'class ' || name || ' overflows into it' FROM storage_class WHERE overflow = $1
       UNION ALL SELECT 'it is the class of bucket ' || name FROM bucket
        WHERE name IS NOT NULL AND settings ->> 'storage_class' = $1
+      UNION ALL SELECT coalesce('a rule of bucket ' || nullif(split_part(name, '/', 2), ''), 'a global rule')
+                       || ' moves data to it' FROM policy WHERE $1 = ANY(permitted_classes)
       UNION ALL SELECT 'it holds data' FROM segment WHERE live AND storage_class = $1
       LIMIT 1
       """;

@@ -201,7 +201,7 @@ public final class CounterUpdater {
           var ids = new ArrayList<UUID>();
           entries.forEach(entry -> ids.addAll(List.of(entry.getArrayOfUUIDs(0))));
           Database.useGenericPlans(tx);
-          return RecountStatement.run(tx, ids, /* firstPass= */ false)
+          return recount(tx, ids, /* firstPass= */ false)
               .map(putBack -> putBack || ids.size() >= IDS_PER_BATCH);
         });
   }
@@ -218,11 +218,18 @@ public final class CounterUpdater {
         .compose(rows -> {
           var ids = SqlRows.map(rows, row -> row.getUUID(0));
           var position = ids.size() < IDS_PER_BATCH ? null : ids.getLast();
-          return RecountStatement.run(tx, ids, /* firstPass= */ true)
+          return recount(tx, ids, /* firstPass= */ true)
               .compose(
                   _ -> Database.run(tx, "UPDATE counter_state SET recount_after = $1", position));
         })
         .map(true);
+  }
+
+  /// Lifecycle transitions learn of changed versions here, which costs the writers nothing.
+  private static Future<Boolean> recount(SqlConnection tx, List<UUID> ids, boolean firstPass) {
+    Object array = ids.toArray(UUID[]::new);
+    return Database.run(tx, "SELECT FROM note_transition_changes($1)", array)
+        .compose(_ -> RecountStatement.run(tx, ids, firstPass));
   }
 
   private static KintsugiException notCounted() {

@@ -73,7 +73,8 @@ public final class CatalogRebuildRepository {
                notification_cursor, notification_outbox, notification_status, quota_garbage,
                expected_key, expected_version, expected_upload, expected_part, expected_bucket,
                expected_document, expected_retained, tree_file, expected_file, session_server,
-               doubted_deletion, pending_transition
+               doubted_deletion, pending_transition, transition_bucket, transition_change,
+               transition_due
       RESTART IDENTITY CASCADE
       """;
 

@@ -1,17 +1,21 @@
 package io.kintsugi.metadata.catalog.retention;
 
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
+import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 
 import io.kintsugi.common.throttle.TenantTaskQueue;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
+import io.kintsugi.contract.retention.OverflowContract;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionPolicy;
+import io.kintsugi.contract.retention.TransitionContract;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.metadata.catalog.cluster.TrustedTime;
+import io.kintsugi.metadata.catalog.counter.CounterUpdater;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
 import io.vertx.core.Future;
@@ -23,7 +27,8 @@ import org.jspecify.annotations.Nullable;
 public final class CatalogRetentionHandlers {
   private CatalogRetentionHandlers() {}
 
-  public static void register(CatalogDispatcher dispatcher, CatalogDatabases databases) {
+  public static void register(
+      CatalogDispatcher dispatcher, CatalogDatabases databases, CounterUpdater counters) {
     var env = dispatcher.env();
     var queue = new TenantTaskQueue(env);
     var policies = new RetentionPolicyRepository(databases.general(), env);
@@ -93,6 +98,46 @@ public final class CatalogRetentionHandlers {
         RetentionContract.RESTORE_RETENTION_POLICY,
         JOURNAL_SYNC,
         limited(dispatcher, queue, policies::restore));
+    dispatcher.handle(
+        TransitionContract.CHECK_TRANSITIONS,
+        CHECK_FENCE,
+        request -> inTurn(env, queue, request.bucket(), () -> policies.checkTransitions(request)));
+    registerMoves(dispatcher, databases, counters, queue);
+  }
+
+  private static void registerMoves(
+      CatalogDispatcher dispatcher,
+      CatalogDatabases databases,
+      CounterUpdater counters,
+      TenantTaskQueue queue) {
+    var env = dispatcher.env();
+    var transitions = new TransitionRepository(databases.general(), env);
+    var overflow = new OverflowRepository(databases.general(), counters);
+    // The counters pass on the changes, which should include the latest writes.
+    dispatcher.handle(
+        TransitionContract.LIST_TRANSITION_BUCKETS,
+        CHECK_FENCE,
+        request -> counters.keepPace(request).compose(_ -> transitions.listBuckets()));
+    dispatcher.handle(
+        TransitionContract.APPLY_TRANSITIONS,
+        JOURNAL_ASYNC,
+        request ->
+            transitions
+                .apply(request)
+                .compose(page ->
+                    page.moves().isEmpty()
+                        ? Future.succeededFuture(page)
+                        : counters.keepPace(page)));
+    dispatcher.handle(
+        TransitionContract.PREVIEW_TRANSITIONS,
+        CHECK_FENCE,
+        request -> inTurn(env, queue, request.bucket(), () -> transitions.preview(request)));
+    dispatcher.handle(
+        TransitionContract.PREVIEW_BUCKET_CLASS,
+        CHECK_FENCE,
+        request -> counters.readCurrent(tx -> BucketClassPreview.run(tx, request)));
+    dispatcher.handle(OverflowContract.MEASURE_OUTFLOW, CHECK_FENCE, overflow::measure);
+    dispatcher.handle(OverflowContract.ASSIGN_OLDEST, JOURNAL_ASYNC, overflow::assignOldest);
   }
 
   /// Subjects the changes of a bucket's policy to its owner's rate and turn.

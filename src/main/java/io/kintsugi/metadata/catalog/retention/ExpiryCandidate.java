@@ -3,6 +3,7 @@ package io.kintsugi.metadata.catalog.retention;
 import io.kintsugi.contract.retention.ExpiryKind;
 import io.kintsugi.contract.retention.RetentionRule;
 import io.kintsugi.metadata.catalog.cluster.TrustedTime;
+import io.kintsugi.metadata.catalog.object.ObjectLockDecision;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -32,6 +33,16 @@ record ExpiryCandidate(
     return rules.stream()
         .filter(rule -> rule.selects(key, sizeBytes, attributes) && isExpired(rule, time))
         .findFirst();
+  }
+
+  /// A current version may be locked: it only gets a delete marker.
+  boolean isLocked(TrustedTime time) {
+    return kind == ExpiryKind.NONCURRENT_VERSIONS
+        && ObjectLockDecision.preventsDeletion(attributes, time.now(), false);
+  }
+
+  boolean isDueForDeletion(List<RetentionRule> rules, TrustedTime time) {
+    return findExpiringRule(rules, time).isPresent() && !isLocked(time);
   }
 
   private boolean isExpired(RetentionRule rule, TrustedTime time) {

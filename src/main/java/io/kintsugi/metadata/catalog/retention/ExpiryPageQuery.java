@@ -17,21 +17,30 @@ import java.util.List;
 final class ExpiryPageQuery {
   static final int PAGE_SIZE = 500;
 
+  /// SQL expression: version `v` of bucket `$1` became noncurrent when its successor was created.
+  /// If that has been deleted, the next one counts, which can only delay the expiry.
+  static final String NONCURRENT_SINCE =
+      """
+      coalesce((SELECT n.created FROM version n WHERE n.bucket_id = $1 AND n.key = v.key
+                   AND n.noncurrent AND n.seq > v.seq ORDER BY n.seq LIMIT 1),
+               (SELECT o.created FROM object o WHERE o.bucket_id = $1 AND o.key = v.key),
+               now())
+      """;
+
+  static final String NEWER_NONCURRENT =
+      """
+      (SELECT count(*) FROM (SELECT FROM version n WHERE n.bucket_id = $1 AND n.key = v.key
+                                AND n.noncurrent AND n.seq > v.seq LIMIT %d) newer)
+      """
+          .formatted(RetentionRule.MAX_KEEP_NONCURRENT);
+
   // Parameters: bucket id, lowest key, upper bound or '', cursor key, cursor position or null,
   // limit.
 
-  /// A version became noncurrent when its successor was created. If that has been deleted, the next
-  /// one counts, which can only delay the expiry. The cursor's key has a search of its own, which
-  /// does not read past its earlier versions.
+  /// The cursor's key has a search of its own, which does not read past its earlier versions.
   private static final String NONCURRENT =
       """
-      SELECT 'NONCURRENT_VERSIONS', v.key, v.version_id, v.seq::text, v.size_bytes,
-             coalesce((SELECT n.created FROM version n WHERE n.bucket_id = $1 AND n.key = v.key
-                          AND n.noncurrent AND n.seq > v.seq ORDER BY n.seq LIMIT 1),
-                      (SELECT o.created FROM object o WHERE o.bucket_id = $1 AND o.key = v.key),
-                      now()),
-             (SELECT count(*) FROM (SELECT FROM version n WHERE n.bucket_id = $1 AND n.key = v.key
-                                       AND n.noncurrent AND n.seq > v.seq LIMIT %d) newer),
+      SELECT 'NONCURRENT_VERSIONS', v.key, v.version_id, v.seq::text, v.size_bytes, %s, %s,
              v.attributes - 'acl'
         FROM (SELECT * FROM (
           (SELECT * FROM version WHERE bucket_id = $1 AND noncurrent AND key = $4
@@ -42,7 +51,7 @@ final class ExpiryPageQuery {
         ) found ORDER BY key, seq DESC LIMIT $6) v
        ORDER BY v.key, v.seq DESC
       """
-          .formatted(RetentionRule.MAX_KEEP_NONCURRENT);
+          .formatted(NONCURRENT_SINCE, NEWER_NONCURRENT);
 
   private static final String CURRENT =
       """
@@ -114,7 +123,7 @@ final class ExpiryPageQuery {
     return highest;
   }
 
-  private static ExpiryCandidate toCandidate(Row row, ClockLags lags) {
+  static ExpiryCandidate toCandidate(Row row, ClockLags lags) {
     return new ExpiryCandidate(
         ExpiryKind.valueOf(row.getString(0)),
         row.getString(1),

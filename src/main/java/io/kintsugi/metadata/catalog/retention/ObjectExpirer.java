@@ -20,7 +20,6 @@ import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.object.MultipartUploadRepository;
 import io.kintsugi.metadata.catalog.object.ObjectDeleter;
-import io.kintsugi.metadata.catalog.object.ObjectLockDecision;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
 import io.kintsugi.metadata.catalog.object.SiteWriteFence;
@@ -42,6 +41,10 @@ import java.util.function.Function;
 /// Ages and locks go by the [TrustedTime]. A version that a restore has brought back is spared for
 /// a week, and what a rule from a backup removes is retained for as long.
 public final class ObjectExpirer {
+  /// The names of the buckets to which no rule applies for now.
+  static final String HELD_BUCKETS =
+      "SELECT name FROM import_bucket UNION ALL SELECT name FROM restoring_bucket";
+
   private static final String FIND_RESTORED =
       """
       SELECT v.version_id FROM bucket b JOIN bucket_restore r ON r.bucket = b.name AND r.bucket_created = b.created,
@@ -92,8 +95,7 @@ public final class ObjectExpirer {
   /// An import brings old modification times and partial histories, so no rule applies until it has
   /// released the bucket. Nor may a rule delete the versions that a running restore needs.
   private Future<List<RetentionRule>> loadRulesInForce(SqlConnection tx, String bucket) {
-    var holds = "SELECT name FROM import_bucket UNION ALL SELECT name FROM restoring_bucket";
-    return Database.run(tx, "SELECT FROM (" + holds + ") held WHERE name = $1", bucket)
+    return Database.run(tx, "SELECT FROM (" + HELD_BUCKETS + ") held WHERE name = $1", bucket)
         .compose(held ->
             held.size() > 0
                 ? Future.succeededFuture(List.of())
@@ -173,9 +175,7 @@ public final class ObjectExpirer {
       String bucket, List<ExpiryCandidate> page, List<RetentionRule> rules, TrustedTime time) {
     var items = new ArrayList<ExpiredItem>();
     for (var row : page) {
-      // A current version may be locked: it only gets a delete marker.
-      if (row.kind() == ExpiryKind.NONCURRENT_VERSIONS
-          && ObjectLockDecision.preventsDeletion(row.attributes(), time.now(), false)) {
+      if (row.isLocked(time)) {
         continue;
       }
       row.findExpiringRule(rules, time)

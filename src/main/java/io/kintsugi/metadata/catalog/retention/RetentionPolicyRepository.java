@@ -8,6 +8,7 @@ import io.kintsugi.contract.retention.RetentionContract.GetRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionContract.RetentionBuckets;
 import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.contract.retention.RetentionRule;
+import io.kintsugi.contract.retention.TransitionContract.TransitionWarnings;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -29,6 +30,8 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Set;
+import java.util.function.BiFunction;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// Stores expiry policies as journaled rows of the `policy` table: `retention` for the global
@@ -48,6 +51,12 @@ public final class RetentionPolicyRepository {
   private static final String FIND = "SELECT json FROM policy WHERE name = $1";
   private static final String SAVE =
       "INSERT INTO policy (name, json, version) VALUES ($1, $2, $3) ON CONFLICT (name) DO UPDATE SET json = $2, version = $3";
+
+  private static final String SAVE_APPROVALS =
+      """
+      UPDATE policy SET permitted_classes = $2, accepted_classes = $3
+       WHERE name = $1 AND (permitted_classes <> $2 OR accepted_classes <> $3)
+      """;
 
   /// Keeps the marks of the unchanged rules `$2`, and adds `$3`.
   private static final String MARK_RESTORED =
@@ -113,8 +122,40 @@ public final class RetentionPolicyRepository {
   }
 
   public Future<RetentionPolicy> preview(ChangeRetentionPolicy change) {
+    return inspect(change, (next, _) -> next, Function.identity());
+  }
+
+  Future<TransitionWarnings> checkTransitions(ChangeRetentionPolicy change) {
+    return inspect(
+            change,
+            (next, review) ->
+                review.listWarnings(next.rules(), review.approve(next.rules(), change.author())),
+            _ -> List.<String>of())
+        .map(TransitionWarnings::new);
+  }
+
+  /// Validates a change, except for its risks, and maps the policy that it would give.
+  private <T> Future<T> inspect(
+      ChangeRetentionPolicy change,
+      BiFunction<RetentionPolicy, TransitionReview, T> withTransitions,
+      Function<RetentionPolicy, T> withoutTransitions) {
     return get(new GetRetentionPolicy(change.bucket()))
-        .compose(current -> env.compute(() -> apply(current, change)));
+        .compose(current ->
+            env.compute(() -> apply(current, change))
+                .compose(next -> {
+                  if (!next.hasTransitions()) {
+                    return Future.succeededFuture(withoutTransitions.apply(next));
+                  }
+                  return db.inTransaction(tx ->
+                          TransitionReviewQuery.load(env, tx, change.bucket(), current.rules()))
+                      .compose(review ->
+                          env.compute(() -> {
+                            if (change.author() != null) {
+                              review.requireUsable(next.rules(), change.author());
+                            }
+                            return withTransitions.apply(next, review);
+                          }));
+                }));
   }
 
   public Future<RetentionPolicy> change(ChangeRetentionPolicy change) {
@@ -138,12 +179,48 @@ public final class RetentionPolicyRepository {
           .compose(current ->
               env.compute(() -> apply(current, change))
                   .compose(next ->
-                      save(tx, change.bucket(), next)
+                      approve(tx, change, current, next, fromBackup)
+                          .compose(approvals ->
+                              save(tx, change.bucket(), next)
+                                  .compose(_ -> saveApprovals(tx, change.bucket(), approvals)))
                           .compose(
                               _ -> markRestored(tx, change.bucket(), current, next, fromBackup))
                           .compose(_ -> JournaledTables.append(tx))
                           .map(next)));
     });
+  }
+
+  private Future<ClassApprovals> approve(
+      SqlConnection tx,
+      ChangeRetentionPolicy change,
+      RetentionPolicy current,
+      RetentionPolicy next,
+      boolean fromBackup) {
+    if (!next.hasTransitions()) {
+      return Future.succeededFuture(ClassApprovals.NONE);
+    }
+    var author = change.author();
+    return TransitionReviewQuery.load(env, tx, change.bucket(), current.rules())
+        .compose(review ->
+            env.compute(() -> {
+              if (author != null) {
+                review.requireUsable(next.rules(), author);
+                review.requireAccepted(next.rules(), author);
+              }
+              return fromBackup
+                  ? review.approveRestored(next.rules())
+                  : review.approve(next.rules(), author);
+            }));
+  }
+
+  private static Future<?> saveApprovals(
+      SqlConnection tx, @Nullable String bucket, ClassApprovals approvals) {
+    return Database.run(
+        tx,
+        SAVE_APPROVALS,
+        rowName(bucket),
+        approvals.permitted().toArray(String[]::new),
+        approvals.accepted().toArray(String[]::new));
   }
 
   private static Future<?> markRestored(
@@ -214,7 +291,8 @@ public final class RetentionPolicyRepository {
         });
   }
 
-  /// Stores the policy of a replica bucket, which no sweep reads. The caller journals the row.
+  /// Stores the policy of a replica bucket, whose rules expire nothing here. The caller journals
+  /// the row.
   public static Future<?> replace(
       RuntimeEnvironment env, SqlConnection tx, String bucket, @Nullable String json) {
     if (json == null) {
@@ -270,9 +348,13 @@ public final class RetentionPolicyRepository {
 
   public static Future<List<RetentionRule>> loadEffectiveRules(
       RuntimeEnvironment env, SqlConnection tx, String bucket) {
+    return loadEffective(env, tx, bucket).map(RetentionPolicy::rules);
+  }
+
+  static Future<RetentionPolicy> loadEffective(
+      RuntimeEnvironment env, SqlConnection tx, String bucket) {
     return loadOwn(env, tx, bucket)
-        .compose(own -> own.rules().isEmpty() ? loadGlobal(tx) : Future.succeededFuture(own))
-        .map(RetentionPolicy::rules);
+        .compose(own -> own.rules().isEmpty() ? loadGlobal(tx) : Future.succeededFuture(own));
   }
 
   /// Refuses internal buckets, whose names start with a dot. They hold content-addressed blocks and
@@ -291,7 +373,7 @@ public final class RetentionPolicyRepository {
         : lockBucket(tx, bucket).compose(_ -> loadOwn(env, tx, bucket));
   }
 
-  private static String rowName(@Nullable String bucket) {
+  static String rowName(@Nullable String bucket) {
     return bucket == null ? "retention" : "retention/" + bucket;
   }
 
@@ -312,8 +394,11 @@ public final class RetentionPolicyRepository {
       var present = new HashMap<RetentionRule, RetentionRule>();
       current.rules().forEach(rule -> present.put(rule.withoutForm(), rule));
       rules = rules.stream().map(rule -> present.getOrDefault(rule, rule)).toList();
-      document =
-          Collections.disjoint(Set.copyOf(rules), current.rules()) ? null : current.document();
+      // The document also says whether small objects move.
+      boolean needed =
+          !Collections.disjoint(Set.copyOf(rules), current.rules())
+              || rules.stream().anyMatch(rule -> !rule.transitions().isEmpty());
+      document = needed ? current.document() : null;
     }
     return RetentionValidator.requireValid(
         new RetentionPolicy(

@@ -3,13 +3,17 @@ package io.kintsugi.metadata.catalog.retention;
 import io.kintsugi.contract.retention.RetentionFilter;
 import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.contract.retention.RetentionRule;
+import io.kintsugi.contract.retention.StorageTransition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -24,6 +28,9 @@ final class RetentionValidator {
   private static final int MAX_TAG_KEY_LENGTH = 128;
   private static final int MAX_TAG_VALUE_LENGTH = 256;
   private static final long MAX_DAYS = 36_500;
+  private static final int MAX_TRANSITIONS = 10;
+  private static final int MAX_CLASS_LENGTH = 255;
+  private static final Instant END_OF_DATES = Instant.parse("+10000-01-01T00:00:00Z");
 
   private final Map<String, String> errors = new LinkedHashMap<>();
   private final Set<String> ids = new HashSet<>();
@@ -90,16 +97,53 @@ final class RetentionValidator {
           path + ".filter",
           "cannot select delete markers or uploads, which have no tags or size");
     }
+    checkTransitions(path + ".transitions", rule.transitions());
     // A disabled rule needs no action: it exempts its bucket from the global rules.
     require(
-        !rule.enabled()
-            || rule.expireAfterMillis() != null
-            || rule.expireAt() != null
-            || rule.noncurrentAfterMillis() != null
-            || rule.removeDeleteMarkers()
-            || rule.abortUploadsAfterMillis() != null,
+        !rule.enabled() || rule.hasAction(),
         path,
-        "must expire objects, noncurrent versions, delete markers or uploads");
+        "must expire objects, noncurrent versions, delete markers or uploads, or have a transition");
+  }
+
+  private void checkTransitions(String path, List<StorageTransition> transitions) {
+    require(
+        transitions.size() <= MAX_TRANSITIONS,
+        path,
+        "must have at most " + MAX_TRANSITIONS + " entries");
+    var targets = new HashSet<Map.Entry<Boolean, String>>();
+    for (int i = 0; i < Math.min(MAX_TRANSITIONS, transitions.size()); i++) {
+      var transition = transitions.get(i);
+      var at = path + "[" + i + "].";
+      var name = transition.storageClass();
+      require(!name.isEmpty(), at + "storage_class", "must not be empty");
+      checkText(at + "storage_class", name, MAX_CLASS_LENGTH);
+      require(
+          targets.add(Map.entry(transition.noncurrent(), name.toLowerCase(Locale.ROOT))),
+          at + "storage_class",
+          "must differ from those of the rule's other transitions");
+      require(
+          transition.afterMillis() >= 0
+              && transition.afterMillis() <= Duration.ofDays(MAX_DAYS).toMillis(),
+          at + "after",
+          "must be from 0 to " + MAX_DAYS + "d");
+      var date = transition.at();
+      if (date != null) {
+        require(
+            !transition.noncurrent() && transition.afterMillis() == 0,
+            at + "at",
+            "cannot be combined with after or noncurrent");
+        require(
+            !date.isBefore(Instant.EPOCH) && date.isBefore(END_OF_DATES),
+            at + "at",
+            "must be in the years 1970 to 9999");
+      }
+      int keep = transition.keepNoncurrent();
+      require(
+          keep >= 0 && keep <= RetentionRule.MAX_KEEP_NONCURRENT,
+          at + "keep_noncurrent",
+          "must be from 0 to " + RetentionRule.MAX_KEEP_NONCURRENT);
+      require(keep == 0 || transition.noncurrent(), at + "keep_noncurrent", "requires noncurrent");
+    }
   }
 
   private void checkFilter(String path, RetentionFilter filter) {

@@ -3,7 +3,10 @@ package io.kintsugi.storage.importer.pass;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.authorization.PublicAccessBlock;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract.ListStorageClasses;
 import io.kintsugi.contract.importer.ImportContract;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.ImportContract.ImportStep;
@@ -26,6 +29,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -234,25 +238,58 @@ final class SourceSettingsReader {
 
   private Future<Void> addValidRules(List<RetentionRule> rules) {
     var valid = new ArrayList<RetentionRule>();
-    return SequentialFutures.forEach(
-            rules,
-            rule ->
-                pass.request(
-                        RetentionContract.PREVIEW_RETENTION_POLICY,
-                        new ChangeRetentionPolicy(
-                            null, null, List.of(rule), null, null, null, null, null))
-                    .onSuccess(_ -> valid.add(rule))
-                    .recover(cause -> {
-                      var failure = KintsugiException.from(cause);
-                      if (ImportFailures.issueOf(failure) == null) {
-                        return Future.failedFuture(cause);
-                      }
-                      notes.add(
-                          "lifecycle: Rule " + rule.id() + " was left out: " + failure.text());
-                      return Future.succeededFuture();
-                    }))
-        .onSuccess(
-            _ -> add(BucketDocumentKind.LIFECYCLE, new LifecycleRules(valid).encode(), List.of()));
+    return SequentialFutures.forEach(rules, rule -> addIfValid(rule, valid))
+        .compose(_ -> listTransitionWarnings(valid))
+        .onSuccess(warnings ->
+            add(BucketDocumentKind.LIFECYCLE, new LifecycleRules(valid).encode(), warnings))
+        .mapEmpty();
+  }
+
+  /// An invalid transition does not take the rule's expiry with it.
+  private Future<Void> addIfValid(RetentionRule rule, List<RetentionRule> valid) {
+    return pass.request(
+            RetentionContract.PREVIEW_RETENTION_POLICY,
+            ChangeRetentionPolicy.none(null).withRules(List.of(rule), null))
+        .onSuccess(_ -> valid.add(rule))
+        .<Void>mapEmpty()
+        .recover(cause -> {
+          var failure = KintsugiException.from(cause);
+          if (ImportFailures.issueOf(failure) == null) {
+            return Future.failedFuture(cause);
+          }
+          var expiry = rule.withTransitions(List.of());
+          if (rule.transitions().isEmpty() || !expiry.hasAction()) {
+            notes.add("lifecycle: Rule " + rule.id() + " was left out: " + failure.text());
+            return Future.succeededFuture();
+          }
+          notes.add(
+              "lifecycle: The transitions of rule "
+                  + rule.id()
+                  + " were left out: "
+                  + failure.text());
+          return addIfValid(expiry, valid);
+        });
+  }
+
+  /// Transitions are imported even if their class is missing, and start to work once it exists.
+  private Future<List<String>> listTransitionWarnings(List<RetentionRule> rules) {
+    var names = new TreeSet<String>();
+    rules.forEach(
+        rule -> rule.transitions().forEach(transition -> names.add(transition.storageClass())));
+    if (names.isEmpty()) {
+      return Future.succeededFuture(List.of());
+    }
+    return pass.request(CatalogStorageClassContract.LIST_STORAGE_CLASSES, new ListStorageClasses())
+        .map(list -> new StorageClasses(list.classes()))
+        .map(classes ->
+            names.stream()
+                .map(name ->
+                    classes.resolve(name) == null
+                        ? "Storage class %s does not exist here, so transitions to it move nothing."
+                            .formatted(name)
+                        : "Transitions to %s use this store's class. It may need approval ('kintsugi expiry show --bucket %s')."
+                            .formatted(name, bucket))
+                .toList());
   }
 
   private void add(BucketDocumentKind kind, @Nullable String text, List<String> omissions) {

@@ -6,6 +6,7 @@ import {
 } from '../components.js';
 import { parseIfEdited, replaceEntry, textIfEdited } from '../edits.js';
 import * as format from '../format.js';
+import { MoveEstimate, TransitionFields, Warnings, describeMove, describeTransition, readTransitions } from './transitions.js';
 
 const MAX_EXAMPLES = 5;
 const AGES = [['expire_after', 'Objects'], ['noncurrent_after', 'Old versions'], ['abort_uploads_after', 'Unfinished uploads']];
@@ -35,8 +36,10 @@ const Preview = ({ sweep }) => html`
   <div class="full alert alert-warning" id="preview" role="status" ref=${reveal}>
     <strong>The next sweep would delete</strong>
     <div>${describeTotals(sweep)}</div>
-    ${sweep.state !== 'completed' && html`<div>The preview is incomplete, so more may be deleted. ${sweep.error}</div>`}
+    ${sweep.state !== 'completed' && html`<div>The preview is incomplete, so more may be deleted or moved. ${sweep.error}</div>`}
     ${sweep.examples.slice(0, MAX_EXAMPLES).map((item) => html`<${Detail}>${item.bucket}/${item.key}<//>`)}
+    ${sweep.moves.count > 0 && html`<div class="mt-2"><strong>It would move</strong></div><${MoveEstimate} moves=${sweep.moves} />`}
+    ${sweep.warnings.map((text) => html`<div class="mt-2">${text}</div>`)}
   </div>`;
 
 /**
@@ -73,8 +76,9 @@ function ChangeDialog({ title, scope, toChange, children }) {
 }
 
 function requireAction(rule) {
-  if (rule.enabled && !AGES.some(([name]) => rule[name]) && !rule.expire_at && !(rule.keep_noncurrent > 0) && !rule.remove_delete_markers) {
-    throw fieldError('expire_after', 'This rule would delete nothing. Enter an age here, or for old versions or unfinished uploads.');
+  if (rule.enabled && !AGES.some(([name]) => rule[name]) && !rule.expire_at && !(rule.keep_noncurrent > 0) && !rule.remove_delete_markers
+    && !rule.transitions.length) {
+    throw fieldError('expire_after', 'This rule would delete nothing. Enter an age here, or for old versions or unfinished uploads, or add a transition.');
   }
   return rule;
 }
@@ -100,6 +104,7 @@ function RuleDialog({ scope, original }) {
     expire_at: parseIfEdited(values.expire_at, date, rule.expire_at, (day) => `${day}T00:00:00Z`),
     keep_noncurrent: values.keep_noncurrent,
     remove_delete_markers: values.remove_delete_markers,
+    transitions: readTransitions(values, rule.transitions),
     filter: {
       tags: parseIfEdited(values.tags, format.pairText(tags), tags, parseTags),
       larger_than: parseIfEdited(values.larger_than, size(larger), larger),
@@ -118,6 +123,7 @@ function RuleDialog({ scope, original }) {
       <${Field} half name="noncurrent_after" label="Delete old versions after" value=${rule.noncurrent_after} placeholder="For example 30d" />
       <${Field} half name="keep_noncurrent" label="But keep the newest" type="number" min="0" max="100" value=${rule.keep_noncurrent || ''}
         placeholder="0 old versions" help="Without an age, all others are deleted." />
+      <${TransitionFields} transitions=${rule.transitions} />
       <details class="full more-fields" open=${Boolean(rule.filter || date)}>
         <summary>Tags, sizes and a fixed date</summary>
         <div class="fields">
@@ -152,6 +158,7 @@ function describeRule(rule) {
       : `Old versions beyond the newest ${rule.keep_noncurrent}`),
     rule.remove_delete_markers && 'Delete markers',
     rule.expire_at && `Objects from ${rule.expire_at}`,
+    ...(rule.transitions ?? []).map(describeTransition),
     ...Object.entries(rule.filter?.tags ?? {}).map(([key, value]) => `Only with the tag ${key}=${value}`),
     rule.filter?.larger_than !== undefined && `Only above ${format.bytes(rule.filter.larger_than)}`,
     rule.filter?.smaller_than !== undefined && `Only below ${format.bytes(rule.filter.smaller_than)}`,
@@ -165,14 +172,15 @@ function RulesCard({ title, scope, policy, editable, empty }) {
   const columns = [
     ['Rule', (rule) => html`<strong>${rule.id}</strong>`, 'wraps', 'id'],
     ['Prefix', (rule) => (rule.prefix ? html`<code>${rule.prefix}</code>` : 'Every key'), 'wraps', 'prefix'],
-    ['Deletes', describeRule, 'wraps'],
+    ['Deletes or moves', describeRule, 'wraps'],
     ['State', (rule) => html`<${Status} value=${rule.enabled ? 'enabled' : 'disabled'} />`],
     ...(editable ? [['', actions, 'row-actions']] : []),
   ];
   return html`
     <${Card} title=${title} id="rules" actions=${editable && html`<${DialogButton} dialog=${html`<${RuleDialog} scope=${scope} />`}>Add rule<//>`}>
       <${Loaded} resource=${policy}>
-        ${({ rules }) => html`
+        ${({ rules, warnings }) => html`
+          <${Warnings} warnings=${warnings} />
           <${Table} rows=${rules} columns=${columns} rowKey=${(rule) => rule.id}
             empty=${html`<${Empty} icon="hourglass-split" title="No rules">${empty}<//>`} />`}
       <//>
@@ -201,7 +209,7 @@ function SweepCard() {
     ? html`<${ActionButton} action=${cancelSweep} done="Sweep cancelled">Cancel<//>`
     : html`
       <${ConfirmButton} label="Sweep now" title="Start a sweep?" action=${startSweep} done="Sweep started">
-        Everything that has expired is deleted now instead of within the next hour.
+        Everything that has expired is deleted, and due transitions start, now instead of within the next hour.
       <//>`;
   return html`
     <${Card} title="Latest sweep" id="sweep" actions=${can('admin') && action}>
@@ -212,6 +220,8 @@ function SweepCard() {
             ['Started', html`<${Time} value=${data.started_at} />`],
             ['Buckets', `${data.buckets_done} of ${data.buckets_total}`],
             ['Deleted', describeTotals(data)],
+            ...(data.moves.count ? [['Set moving', data.moves.classes.map((move) => html`<div>${describeMove(move)}</div>`)]] : []),
+            ...(data.warnings.length ? [['Warnings', data.warnings.map((text) => html`<div>${text}</div>`)]] : []),
           ]} />`}
       <//>
     <//>`;

@@ -4,8 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.common.journal.StoredPolicyCodec;
 import io.kintsugi.contract.retention.RetentionFilter;
+import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.contract.retention.RetentionRule;
+import io.kintsugi.contract.retention.StorageTransition;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -82,6 +85,9 @@ class LifecycleXmlTest {
       strings = {
         "",
         "<Filter></Filter>",
+        "<Transition><StorageClass>Cold</StorageClass></Transition>",
+        "<Transition><Date>2030-01-01T00:00:00Z</Date><StorageClass>A</StorageClass><Days>0</Days></Transition>",
+        "<NoncurrentVersionTransition><StorageClass>A</StorageClass></NoncurrentVersionTransition><Transition><Days>0</Days><StorageClass>B</StorageClass></Transition>",
         "<Filter><And><Prefix> a&amp;b</Prefix></And></Filter>",
         "<Filter><And><ObjectSizeGreaterThan>0</ObjectSizeGreaterThan><Prefix></Prefix></And></Filter>",
         "<Filter><And><Tag><Key>z</Key><Value></Value></Tag><Tag><Key>a</Key></Tag></And></Filter>",
@@ -91,6 +97,35 @@ class LifecycleXmlTest {
     var parsed = parseRule(elements);
     assertThat(LifecycleXml.write(parsed.rules(), parsed.xml()).body())
         .contains("<Rule><ID>rule-1</ID>" + elements + "<Status>");
+  }
+
+  @Test
+  void transitionsSurviveWritingAndStoring() {
+    var rule =
+        parseRule(
+                """
+                <Expiration><ExpiredObjectDeleteMarker>false</ExpiredObjectDeleteMarker></Expiration>
+                <NoncurrentVersionTransition><NoncurrentDays>1</NoncurrentDays><StorageClass>cold</StorageClass>
+                  <NewerNoncurrentVersions>2</NewerNoncurrentVersions></NoncurrentVersionTransition>
+                <Transition><Days>0</Days><StorageClass>WARM</StorageClass></Transition>
+                <Transition><Date>1970-01-01T00:00:00Z</Date><StorageClass>GLACIER</StorageClass></Transition>
+                """)
+            .rules()
+            .getFirst();
+    var policy = new RetentionPolicy(1, List.of(rule), 1, 1, 1, 1, null);
+
+    assertThat(rule.enabled()).isTrue();
+    assertThat(rule.transitions())
+        .containsExactly(
+            StorageTransition.ofCurrent("WARM", 0),
+            new StorageTransition("GLACIER", false, 0, Instant.EPOCH, 0),
+            StorageTransition.ofNoncurrent("cold", 86_400_000, 2));
+    assertThat(
+            LifecycleXml.parse(LifecycleXml.write(List.of(rule)).toString().getBytes(UTF_8))
+                .rules())
+        .containsExactly(rule);
+    assertThat(StoredPolicyCodec.decodeRetentionPolicy(StoredPolicyCodec.encode(policy)))
+        .isEqualTo(policy);
   }
 
   @Test
@@ -134,7 +169,11 @@ class LifecycleXmlTest {
   @CsvSource({
     "<Filter><Tag/></Filter>, A Tag needs a Key",
     "<Filter><And><Prefix/><ObjectSizeLessThan/></And></Filter>, must be a number of bytes",
-    "<Filter/><Transition/>, Transition is not implemented",
+    "<Filter/><Transition/>, A Transition needs a StorageClass",
+    "<Transition><Days>-1</Days></Transition>, Days must be zero or a positive integer",
+    "<Transition><Days>1</Days><Date>2030-01-01T00:00:00Z</Date></Transition>, either Days or a Date",
+    "<Transition><Date>2030-01-01T01:00:00Z</Date><StorageClass>a</StorageClass></Transition>, midnight UTC",
+    "<NoncurrentVersionTransition><Days>1</Days></NoncurrentVersionTransition>, Days is not implemented",
     "<Filter/><Expiration><Date>2030-01-01T01:00:00Z</Date></Expiration>, midnight UTC",
     "<Filter/><Expiration><Days>1</Days><Date/></Expiration>, either Days or a Date",
     "<Filter><And><Owner/></And></Filter>, Owner is not implemented",

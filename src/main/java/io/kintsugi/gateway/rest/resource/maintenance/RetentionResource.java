@@ -3,6 +3,7 @@ package io.kintsugi.gateway.rest.resource.maintenance;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.units.DurationFormat;
+import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.CatalogClockContract;
 import io.kintsugi.contract.catalog.CatalogClockContract.CheckClock;
 import io.kintsugi.contract.catalog.CatalogClockContract.ClockVerdict;
@@ -16,11 +17,18 @@ import io.kintsugi.contract.retention.RetentionContract.SweepRequest;
 import io.kintsugi.contract.retention.RetentionFilter;
 import io.kintsugi.contract.retention.RetentionPolicy;
 import io.kintsugi.contract.retention.RetentionRule;
+import io.kintsugi.contract.retention.RuleAuthor;
+import io.kintsugi.contract.retention.StorageTransition;
+import io.kintsugi.contract.retention.TransitionContract;
+import io.kintsugi.contract.retention.TransitionContract.PreviewBucketClass;
+import io.kintsugi.contract.retention.TransitionContract.TransitionWarnings;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
 import io.kintsugi.gateway.rest.json.ResponseEnvelope;
 import io.kintsugi.gateway.rest.support.BucketSettingAccess;
+import io.kintsugi.gateway.rest.support.ClassMoveJsonMapper;
 import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
 import io.kintsugi.gateway.rest.support.RestRoute;
@@ -28,6 +36,8 @@ import io.kintsugi.gateway.rest.support.VersionEtags;
 import io.kintsugi.gateway.web.document.BucketDocumentLoader;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -64,6 +74,7 @@ public final class RetentionResource {
             .withReader(RetentionResource::readRules),
         RestRoute.get(GLOBAL + "/abandoned-uploads", _ -> abortUploads(true)),
         RestRoute.delete(GLOBAL + "/abandoned-uploads", _ -> abortUploads(false)),
+        RestRoute.get("/admin/storage-class-preview", this::previewBucketClass),
         RestRoute.get(CLOCK, _ -> getClock()),
         RestRoute.post(CLOCK + "/confirm", this::confirmDate),
         RestRoute.get(SWEEP, _ -> sweep(RetentionContract.GET_SWEEP)),
@@ -72,9 +83,12 @@ public final class RetentionResource {
   }
 
   private Future<RestResponse> get(@Nullable String bucket) {
+    return load(bucket).compose(policy -> toResponse(policy, bucket));
+  }
+
+  private Future<RetentionPolicy> load(@Nullable String bucket) {
     return env.bus()
-        .request(RetentionContract.GET_RETENTION_POLICY, new GetRetentionPolicy(bucket))
-        .map(policy -> toResponse(policy, bucket));
+        .request(RetentionContract.GET_RETENTION_POLICY, new GetRetentionPolicy(bucket));
   }
 
   private Future<RestResponse> put(RestRequest request, @Nullable String bucket) {
@@ -82,8 +96,9 @@ public final class RetentionResource {
     var authorized =
         request.isFromAdministrator() ? Future.succeededFuture() : authorize(request, change);
     return authorized
-        .compose(_ -> env.bus().request(RetentionContract.CHANGE_RETENTION_POLICY, change))
-        .map(policy -> toResponse(policy, bucket));
+        .compose(_ -> completeTransitions(request, change))
+        .compose(whole -> env.bus().request(RetentionContract.CHANGE_RETENTION_POLICY, whole))
+        .compose(policy -> toResponse(policy, bucket));
   }
 
   private Future<RestResponse> dryRun(RestRequest request, @Nullable String bucket) {
@@ -92,10 +107,53 @@ public final class RetentionResource {
         request.isFromAdministrator()
             ? Future.succeededFuture(true)
             : authorize(request, change).map(BucketSettingAccess::mayListEverything);
-    return showsKeys.compose(shown ->
-        env.bus()
-            .request(RetentionContract.DRY_RUN, change)
-            .map(report -> toResponse(report, shown ? report.examples() : List.of())));
+    return showsKeys
+        .compose(_ -> completeTransitions(request, change))
+        .compose(whole -> env.bus().request(RetentionContract.DRY_RUN, whole))
+        .compose(report ->
+            ClassMoveJsonMapper.estimate(env.bus(), report.moves(), request.isFromAdministrator())
+                .map(moves ->
+                    toResponse(report, showsKeys.result() ? report.examples() : List.of(), moves)));
+  }
+
+  /// Gives each rule that does not mention transitions the stored ones, so that a client which
+  /// knows only expiry cannot drop them.
+  private Future<ChangeRetentionPolicy> completeTransitions(
+      RestRequest request, ChangeRetentionPolicy change) {
+    var given = change.rules();
+    if (given == null || given.isEmpty()) {
+      return Future.succeededFuture(change);
+    }
+    var mentioned =
+        request.body(
+            body -> body.objects("rules").stream().map(rule -> rule.has("transitions")).toList());
+    return load(change.bucket())
+        .map(stored -> {
+          var byId = new HashMap<String, List<StorageTransition>>();
+          stored.rules().forEach(rule -> byId.put(rule.id(), rule.transitions()));
+          var rules = new ArrayList<RetentionRule>();
+          for (int i = 0; i < given.size(); i++) {
+            var rule = given.get(i);
+            rules.add(
+                mentioned.get(i)
+                    ? rule
+                    : rule.withTransitions(byId.getOrDefault(rule.id(), List.of())));
+          }
+          var caller = requireNonNullElse(request.principal(), Principal.ANONYMOUS);
+          return change.withRules(rules, RuleAuthor.of(rules, caller, request.acceptedRisks()));
+        });
+  }
+
+  private Future<RestResponse> previewBucketClass(RestRequest request) {
+    var preview =
+        request.query(query ->
+            new PreviewBucketClass(
+                query.requiredText("bucket"), query.requiredText("storage_class")));
+    return env.bus()
+        .request(TransitionContract.PREVIEW_BUCKET_CLASS, preview)
+        .compose(found ->
+            ClassMoveJsonMapper.estimate(env.bus(), found.moves(), /* showsCost= */ true)
+                .map(moves -> RestResponse.data(moves.put("sampled", found.sampled()))));
   }
 
   /// Applies the checks of PutBucketLifecycleConfiguration to someone who manages only the bucket.
@@ -113,7 +171,8 @@ public final class RetentionResource {
   private Future<RestResponse> sweep(RpcMethod<SweepRequest, SweepReport> method) {
     return env.bus()
         .request(method, new SweepRequest())
-        .map(report -> toResponse(report, report.examples()));
+        .map(report ->
+            toResponse(report, report.examples(), ClassMoveJsonMapper.toJson(report.moves())));
   }
 
   private Future<RestResponse> getClock() {
@@ -131,7 +190,8 @@ public final class RetentionResource {
   private Future<RestResponse> abortUploads(boolean dryRun) {
     return env.bus()
         .request(RetentionContract.ABORT_UPLOADS, new RetentionContract.AbortUploads(dryRun))
-        .map(report -> toResponse(report, report.examples()));
+        .map(report ->
+            toResponse(report, report.examples(), ClassMoveJsonMapper.toJson(report.moves())));
   }
 
   private static ChangeRetentionPolicy readChange(RestRequest request, @Nullable String bucket) {
@@ -166,7 +226,17 @@ public final class RetentionResource {
         rule.periodMillis("abort_uploads_after"),
         readFilter(rule.object("filter")),
         rule.time("expire_at"),
-        false);
+        false,
+        rule.objects("transitions").stream().map(RetentionResource::readTransition).toList());
+  }
+
+  private static StorageTransition readTransition(JsonFieldReader transition) {
+    return new StorageTransition(
+        transition.requiredText("storage_class"),
+        transition.isSet("noncurrent"),
+        requireNonNullElse(transition.periodMillis("after"), 0L),
+        transition.time("at"),
+        requireNonNullElse(transition.intValue("keep_noncurrent"), 0));
   }
 
   private static @Nullable RetentionFilter readFilter(@Nullable JsonFieldReader filter) {
@@ -178,11 +248,29 @@ public final class RetentionResource {
             filter.longValue("smaller_than"));
   }
 
-  private static RestResponse toResponse(RetentionPolicy policy, @Nullable String bucket) {
+  /// A change that has been saved is not reported as failed for lack of its warnings.
+  private Future<RestResponse> toResponse(RetentionPolicy policy, @Nullable String bucket) {
+    if (!policy.hasTransitions()) {
+      return Future.succeededFuture(toResponse(policy, bucket, List.of()));
+    }
+    return env.bus()
+        .request(TransitionContract.CHECK_TRANSITIONS, ChangeRetentionPolicy.none(bucket))
+        .map(TransitionWarnings::warnings)
+        .otherwise(cause ->
+            List.of(
+                "The transitions could not be checked: " + KintsugiException.from(cause).text()))
+        .map(warnings -> toResponse(policy, bucket, warnings));
+  }
+
+  private static RestResponse toResponse(
+      RetentionPolicy policy, @Nullable String bucket, List<String> warnings) {
     var body =
         new JsonObject()
             .put("version", policy.version())
             .put("rules", policy.rules().stream().map(RetentionResource::toJson).toList());
+    if (!warnings.isEmpty()) {
+      body.put("warnings", warnings);
+    }
     if (bucket == null) {
       putAge(body, "finished_tasks", policy.tasksMillis());
       putAge(body, "alerts", policy.alertsMillis());
@@ -200,7 +288,8 @@ public final class RetentionResource {
             .put("unconfirmed_seconds", clock.lag().toSeconds()));
   }
 
-  private static RestResponse toResponse(SweepReport report, List<ExpiredItem> examples) {
+  private static RestResponse toResponse(
+      SweepReport report, List<ExpiredItem> examples, JsonObject moves) {
     var totals = new JsonObject();
     report
         .totals()
@@ -218,6 +307,8 @@ public final class RetentionResource {
             .put("examined", report.examined())
             .put("expired", totals)
             .put("examples", examples.stream().map(RetentionResource::toJson).toList())
+            .put("moves", moves)
+            .put("warnings", report.warnings())
             .put("error", report.error()));
   }
 
@@ -232,8 +323,23 @@ public final class RetentionResource {
     if (rule.filter() != null) {
       json.put("filter", toJson(rule.filter()));
     }
+    if (!rule.transitions().isEmpty()) {
+      json.put("transitions", rule.transitions().stream().map(RetentionResource::toJson).toList());
+    }
     return json.put("keep_noncurrent", rule.keepNoncurrent())
         .put("remove_delete_markers", rule.removeDeleteMarkers());
+  }
+
+  private static JsonObject toJson(StorageTransition transition) {
+    var json = JsonObject.of("storage_class", transition.storageClass());
+    if (transition.at() == null) {
+      putAge(json, "after", transition.afterMillis());
+    } else {
+      json.put("at", transition.at().toString());
+    }
+    return transition.noncurrent()
+        ? json.put("noncurrent", true).put("keep_noncurrent", transition.keepNoncurrent())
+        : json;
   }
 
   private static JsonObject toJson(RetentionFilter filter) {

@@ -5,6 +5,7 @@ import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.tool.cli.command.CollectionCommand;
 import io.kintsugi.tool.cli.command.monitoring.NotificationsCommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.output.ClassMovePrinter;
 import io.kintsugi.tool.cli.output.QuotaFormat;
 import io.kintsugi.tool.cli.output.TextTable;
 import io.kintsugi.tool.cli.output.UnitFormat;
@@ -78,8 +79,17 @@ public final class BucketsCommand extends CollectionCommand {
   }
 
   @Command(description = "Changes a bucket's settings.")
-  int set(@Parameters(paramLabel = "BUCKET") String name, @Mixin BucketSettings settings) {
+  int set(
+      @Parameters(paramLabel = "BUCKET") String name,
+      @Mixin BucketSettings settings,
+      @Option(
+              names = "--dry-run",
+              description = "Shows what --storage-class would move, and changes nothing.")
+          boolean dryRun) {
     var body = settings.toJson();
+    if (dryRun) {
+      return previewStorageClass(name, body);
+    }
     // A mistyped name must not create a bucket. The label of a deleted one cannot.
     try {
       if (!name.contains("~")) {
@@ -93,6 +103,24 @@ public final class BucketsCommand extends CollectionCommand {
           : e;
     }
     return put(name, body);
+  }
+
+  private int previewStorageClass(String name, JsonNode change) {
+    long given = change.valueStream().filter(value -> !value.isNull()).count();
+    if (given != 1 || !change.has("storage_class")) {
+      throw new CliException("USAGE", "--dry-run needs --storage-class, and no other setting");
+    }
+    var moves =
+        api()
+            .get(
+                "/admin/storage-class-preview?bucket=%s&storage_class=%s"
+                    .formatted(
+                        AdminApiClient.escape(name),
+                        AdminApiClient.escape(change.path("storage_class").asText())));
+    err().println("Dry run: nothing was changed or moved.");
+    return moves.path("classes").isEmpty()
+        ? printMessage(moves, "No data would move.")
+        : printResult(moves, () -> ClassMovePrinter.print(out(), moves, /* dryRun= */ true));
   }
 
   @Command(description = "Lets others than administrators use a restored bucket.")

@@ -7,11 +7,13 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.output.ClassMovePrinter;
 import io.kintsugi.tool.cli.output.TextTable;
 import io.kintsugi.tool.cli.output.UnitFormat;
 import io.kintsugi.tool.cli.support.CliException;
 import java.io.PrintStream;
 import java.util.Map;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -44,7 +46,9 @@ public final class ExpiryCommand extends Subcommand {
 
   /// The options of the commands that change a policy.
   static final class DryRunOption {
-    @Option(names = "--dry-run", description = "Shows what would be deleted, and changes nothing.")
+    @Option(
+        names = "--dry-run",
+        description = "Shows what would be deleted or moved, and changes nothing.")
     boolean enabled;
   }
 
@@ -55,7 +59,8 @@ public final class ExpiryCommand extends Subcommand {
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Adds a rule, or replaces the one with that id and keeps its filter.")
+      description =
+          "Adds a rule, or replaces the one with that id and keeps its filter and transitions.")
   int add(
       @Mixin Scope scope,
       @Mixin DryRunOption dryRun,
@@ -68,22 +73,38 @@ public final class ExpiryCommand extends Subcommand {
           String prefix,
       @Option(
               names = "--set",
-              required = true,
               paramLabel = "FIELD=VALUE",
               description =
                   "Sets expire_after (such as 30d), expire_at, noncurrent_after, keep_noncurrent,"
                       + " remove_delete_markers, abort_uploads_after, enabled, filter.tags,"
-                      + " filter.larger_than or filter.smaller_than. null clears a filter.")
-          Map<String, String> fields) {
+                      + " filter.larger_than or filter.smaller_than. null clears a filter,"
+                      + " and transitions=[] the transitions.")
+          @Nullable Map<String, String> fields,
+      @Mixin TransitionOptions transitions) {
+    if (fields == null && transitions.isEmpty()) {
+      throw new CliException(
+          "USAGE", "a rule needs --set, --transition or --noncurrent-transition");
+    }
     var policy = api().get(scope.path());
-    var rule = PolicyCommand.parseFields(fields).put("id", id).put("prefix", prefix);
-    for (var replaced : policy.path("rules")) {
-      // Without its filter, the rule would expire every object below the prefix.
-      if (replaced.path("id").asText().equals(id) && !fields.containsKey("filter")) {
-        for (var field : replaced.path("filter").properties()) {
-          rule.withObjectProperty("filter").putIfAbsent(field.getKey(), field.getValue());
-        }
+    var replaced =
+        policy
+            .path("rules")
+            .valueStream()
+            .filter(stored -> stored.path("id").asText().equals(id))
+            .map(ObjectNode.class::cast)
+            .findFirst()
+            .orElseGet(AdminApiClient::object);
+    var rule = fields == null ? replaced.deepCopy() : PolicyCommand.parseFields(fields);
+    rule.put("id", id).put("prefix", prefix);
+    // Without its filter, the rule would expire every object below the prefix.
+    if (fields != null && !fields.containsKey("filter")) {
+      for (var field : replaced.path("filter").properties()) {
+        rule.withObjectProperty("filter").putIfAbsent(field.getKey(), field.getValue());
       }
+    }
+    if (!transitions.isEmpty()) {
+      var kept = (rule.has("transitions") ? rule : replaced).path("transitions");
+      rule.set("transitions", transitions.applyTo(kept));
     }
     var change = withoutRule(policy, id);
     change.withArrayProperty("rules").add(rule);
@@ -190,10 +211,11 @@ public final class ExpiryCommand extends Subcommand {
 
   private int printDryRun(JsonNode sweep) {
     err().println("Dry run: nothing was changed or deleted.");
-    return printSweep(sweep);
+    return printSweep(sweep, /* dryRun= */ true);
   }
 
   private int printPolicy(JsonNode policy) {
+    printWarnings(policy);
     return printResult(policy, () -> describePolicy(out(), policy));
   }
 
@@ -208,10 +230,26 @@ public final class ExpiryCommand extends Subcommand {
           policy.path("metrics").asText());
     }
     var empty = policy.has("audit") ? "No global rules." : "No rules; the global rules apply.";
-    TextTable.ofObjects(policy.path("rules")).print(out, "", empty);
+    JsonNode rules = policy.path("rules").deepCopy();
+    for (var rule : rules) {
+      if (rule instanceof ObjectNode object && rule.has("transitions")) {
+        var texts = rule.path("transitions").valueStream().map(TransitionOptions::describe);
+        object.put("transitions", texts.collect(Collectors.joining("; ")));
+      }
+    }
+    TextTable.ofObjects(rules).print(out, "", empty);
+  }
+
+  private void printWarnings(JsonNode response) {
+    response.path("warnings").forEach(text -> err().println("Warning: " + oneLine(text.asText())));
   }
 
   private int printSweep(JsonNode sweep) {
+    return printSweep(sweep, /* dryRun= */ false);
+  }
+
+  private int printSweep(JsonNode sweep, boolean dryRun) {
+    printWarnings(sweep);
     if (sweep.path("state").asText().equals("idle") && !sweep.hasNonNull("error")) {
       return printMessage(sweep, "No sweep has run since the node started.");
     }
@@ -239,6 +277,7 @@ public final class ExpiryCommand extends Subcommand {
               if (!totals.isEmpty()) {
                 totals.print(out(), "");
               }
+              ClassMovePrinter.print(out(), sweep.path("moves"), dryRun);
               if (!sweep.path("examples").isEmpty()) {
                 out().println();
                 TextTable.ofObjects(sweep.path("examples")).print(out(), "");
