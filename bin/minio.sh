@@ -296,6 +296,61 @@ translate_settings() {
   done < <(tr ',; ' '\n' <<<"$value")
 }
 
+# Sets KINTSUGI_LDAP_$1 to MINIO_IDENTITY_LDAP_$2, unless it is set.
+pass_ldap_setting() {
+  local variable=KINTSUGI_LDAP_$1
+  take "IDENTITY_LDAP_$2"
+  [ -z "$value" ] || export "$variable=${!variable:-$value}"
+}
+
+# MinIO trusts the certificates in the directory CAs. The node may be unable to read them there.
+pass_ldap_authorities() {
+  local file authorities=
+  take CERTS_DIR
+  value=${certs:-$value}
+  for file in "${value:-${HOME:-/root}/.minio/certs}"/CAs/* "${value:-/certs}"/CAs/*; do
+    [ -f "$file" ] || continue
+    note_file "$file"
+    read_file "$file"
+    authorities+=$(sed -n '/^-----BEGIN CERTIFICATE/,/^-----END CERTIFICATE/p' <<<"$value")$'\n'
+  done
+  [ ${#authorities} -lt 100000 ] || refuse "The directory CAs holds too many certificates; set KINTSUGI_LDAP_CA_FILE."
+  [ -z "${authorities//$'\n'/}" ] || export KINTSUGI_LDAP_CA=$authorities
+}
+
+translate_ldap() {
+  local server scheme=ldaps
+  take IDENTITY_LDAP_ENABLE
+  ! is_off "$value" || return 0
+  take IDENTITY_LDAP_SERVER_ADDR
+  server=$value
+  [ -n "$server" ] || return 0
+  take IDENTITY_LDAP_SRV_RECORD_NAME
+  [ -z "$value" ] || refuse "SRV records are not looked up; name one server in MINIO_IDENTITY_LDAP_SERVER_ADDR, and unset MINIO_IDENTITY_LDAP_SRV_RECORD_NAME."
+  take IDENTITY_LDAP_SERVER_STARTTLS
+  ! is_on "$value" || scheme=ldap
+  take IDENTITY_LDAP_SERVER_INSECURE
+  if [ $scheme = ldaps ] && is_on "$value"; then
+    scheme=ldap
+    export KINTSUGI_LDAP_START_TLS=${KINTSUGI_LDAP_START_TLS:-off}
+  fi
+  export KINTSUGI_LDAP_URL=${KINTSUGI_LDAP_URL:-$scheme://$server}
+  take IDENTITY_LDAP_TLS_SKIP_VERIFY
+  ! is_on "$value" \
+    || ignored+=("MINIO_IDENTITY_LDAP_TLS_SKIP_VERIFY; the certificate is verified, so put its authority into the directory CAs or KINTSUGI_LDAP_CA_FILE")
+  [ -n "${KINTSUGI_LDAP_CA:-}${KINTSUGI_LDAP_CA_FILE:-}" ] || pass_ldap_authorities
+  [ -n "${KINTSUGI_LDAP_BIND_PASSWORD_FILE:-}" ] || pass_ldap_setting BIND_PASSWORD LOOKUP_BIND_PASSWORD
+  # Without a password, MinIO searches anonymously.
+  [ -z "${KINTSUGI_LDAP_BIND_PASSWORD:-}${KINTSUGI_LDAP_BIND_PASSWORD_FILE:-}" ] || pass_ldap_setting BIND_DN LOOKUP_BIND_DN
+  pass_ldap_setting USER_BASE USER_DN_SEARCH_BASE_DN
+  [ -n "${KINTSUGI_LDAP_USER_BASE:-}" ] || refuse "LDAP needs a place to search for people; set MINIO_IDENTITY_LDAP_USER_DN_SEARCH_BASE_DN."
+  pass_ldap_setting USER_FILTER USER_DN_SEARCH_FILTER
+  pass_ldap_setting GROUP_BASE GROUP_SEARCH_BASE_DN
+  pass_ldap_setting GROUP_FILTER GROUP_SEARCH_FILTER
+  # MinIO knows only the groups that its filter finds, and nobody may gain a right by the move.
+  export KINTSUGI_LDAP_NESTED_GROUPS=${KINTSUGI_LDAP_NESTED_GROUPS:-off}
+}
+
 # Refuses the variables whose loss would weaken security, and names the others.
 check_unused_variables() {
   local name advice
@@ -441,6 +496,7 @@ run_minio_server() {
   [ ${#volumes[@]} -gt 0 ] || for word in "${words[@]}"; do add_volumes "$word"; done
   [ ${#volumes[@]} -gt 0 ] || refuse "Name a directory for the data, as in: server /data"
   translate_addresses
+  translate_ldap
   find_certificates
   translate_settings
   check_unused_variables

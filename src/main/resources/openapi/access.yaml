@@ -52,7 +52,7 @@ paths:
 
   /api/v1/users/{name}/temporary-keys:
     parameters:
-      - {name: name, in: path, required: true, description: A user or an oidc identity, schema: {type: string}}
+      - {name: name, in: path, required: true, description: "A user, or an oidc or ldap identity", schema: {type: string}}
     delete:
       operationId: revokeTemporaryKeysOfUser
       summary: Revoke all temporary keys of a user or identity

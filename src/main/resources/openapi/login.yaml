@@ -1,11 +1,11 @@
 tags:
-  - {name: login, description: Passwords and OpenID Connect}
+  - {name: login, description: "Passwords, OpenID Connect and LDAP"}
 
 paths:
   /api/v1/login:
     get:
       operationId: getLoginMethods
-      summary: Get the name of the identity provider, if one is configured
+      summary: Get the name of the identity provider, and whether an LDAP directory is configured
       tags: [login]
       x-permission: public
       responses:
@@ -13,8 +13,8 @@ paths:
           description: Success
           x-data:
             type: object
-            properties: {provider: {type: [string, "null"]}}
-            required: [provider]
+            properties: {provider: {type: [string, "null"]}, ldap: {type: boolean}}
+            required: [provider, ldap]
             additionalProperties: false
 
   /api/v1/login/password:
@@ -23,7 +23,9 @@ paths:
       summary: Exchange a user's password for a browser session
       description: >-
         The session is that of POST /api/v1/session, with all rights of the user. An unknown user, a
-        disabled user and a wrong password get the same 401. Too many attempts get 429.
+        disabled user and a wrong password get the same 401. Too many attempts get 429. If an LDAP
+        directory is configured, it checks every name that has no local password or starts with ldap:.
+        The call then fails with 403 for a person without rights, and with 503 while the directory is away.
       tags: [login]
       x-permission: public
       requestBody:
@@ -65,6 +67,84 @@ paths:
             type: object
             properties: {user: {type: string}}
             required: [user]
+            additionalProperties: false
+
+  /api/v1/login/ldap/key:
+    post:
+      operationId: getKeyWithLdap
+      summary: Exchange a password of the LDAP directory for a temporary S3 key
+      description: >-
+        Like AssumeRoleWithLDAPIdentity on the S3 port. Fails like a sign-in with that password, and
+        with 404 if no directory is configured.
+      tags: [login]
+      x-permission: public
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                user: {type: string}
+                password: {type: string}
+                expires_in: {$ref: "#/components/schemas/Duration", description: "From 15min to 12h, which is the default"}
+              required: [user, password]
+              additionalProperties: false
+      responses:
+        "200":
+          description: Success
+          x-data:
+            type: object
+            properties:
+              user: {type: string}
+              access_key: {type: string}
+              secret_key: {type: string}
+              session_token: {type: string}
+              expires_at: {type: string, format: date-time}
+            required: [user, access_key, secret_key, session_token, expires_at]
+            additionalProperties: false
+
+  /api/v1/ldap/test:
+    post:
+      operationId: testLdap
+      summary: Test the LDAP settings of the node, up to the first step that fails
+      description: >-
+        With a user, it also finds that person and their groups. A wrong password counts towards a
+        lockout in the directory. Fails with 404 if no directory is configured.
+      tags: [login]
+      x-permission: admin
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                user: {type: string}
+                password: {type: string, maxLength: 2048}
+              additionalProperties: false
+      responses:
+        "200":
+          description: The test has run
+          x-data:
+            type: object
+            properties:
+              node: {type: string}
+              passed: {type: boolean}
+              steps:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    step:
+                      type: string
+                      enum: [connect, tls, service-account, user-base, group-base, user, password, account,
+                             groups, group-table, rights]
+                    passed: {type: boolean}
+                    detail: {type: string}
+                  required: [step, passed, detail]
+                  additionalProperties: false
+            required: [node, passed, steps]
             additionalProperties: false
 
   /api/v1/login/oidc:

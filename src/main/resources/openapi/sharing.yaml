@@ -68,7 +68,7 @@ components:
     ShareLinkRequest:
       type: object
       properties:
-        expires_in: {$ref: "#/components/schemas/Duration", description: "At most 7d. A link of an OpenID Connect identity is cut to 12h"}
+        expires_in: {$ref: "#/components/schemas/Duration", description: "At most 7d. A link of an OpenID Connect or LDAP identity is cut to 12h"}
       required: [expires_in]
       additionalProperties: false
 

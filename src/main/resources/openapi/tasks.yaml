@@ -35,7 +35,7 @@ components:
              tree-mirror,
              tree-verification, tree-heal, tree-write-replay, tree-upload-cleanup, alert-evaluation,
              alert-purge, outage-check, move-planning, tree-corruption-sync, origin-relocation,
-             origin-recording, credential-refresh, credential-purge, database-check, clock-check,
+             origin-recording, credential-refresh, credential-purge, ldap-check, database-check, clock-check,
              metrics-history, analytics-rollup,
              temp-file-sweep]
         subject:

@@ -182,7 +182,8 @@ record VerticleSettingsFactory(
         s3.secretFile(),
         config.secrets().adminToken(),
         config.secrets().adminLogin(),
-        config.oidc());
+        config.oidc(),
+        config.ldap());
   }
 
   private MemberVerticle.Settings member(NodeConfig config) {

@@ -34,6 +34,8 @@ final class ConfigurationDescriber {
   /// The variables without which others are not looked up.
   private static final Map<String, String> ENABLING_VARIABLES =
       Map.of(
+          "KINTSUGI_LDAP_URL", "ldaps://ldap.example.com",
+          "KINTSUGI_LDAP_USER_BASE", "dc=example,dc=com",
           "KINTSUGI_ADMIN_TOKEN", "0123456789abcdef",
           "KINTSUGI_CLUSTER_ADDRESS", "127.0.0.1",
           "KINTSUGI_PEERS", "127.0.0.1",

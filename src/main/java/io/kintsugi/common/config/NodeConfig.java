@@ -1,5 +1,6 @@
 package io.kintsugi.common.config;
 
+import io.kintsugi.contract.access.LdapSettings;
 import io.kintsugi.contract.access.OidcSettings;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.PoolConfig;
@@ -31,6 +32,7 @@ import org.jspecify.annotations.Nullable;
 /// @param s3Secret secret from the environment; overrides `s3SecretFile`. If both are null,
 ///   [#DEV_SECRET_KEY] applies in development mode
 /// @param oidc null without an identity provider
+/// @param ldap null without an LDAP directory
 /// @param postgresUri external database, or null to run the embedded server
 /// @param checkTimeoutMillis health probe timeout, or null for the default
 /// @param unhealthyThresholds consecutive failures that mark an origin unhealthy, by origin kind;
@@ -61,6 +63,7 @@ public record NodeConfig(
     @Nullable Path s3SecretFile,
     S3ProtocolConfig s3Protocol,
     @Nullable OidcSettings oidc,
+    @Nullable LdapSettings ldap,
     @Nullable String postgresUri,
     DeclaredSetup setup,
     List<OriginDefinition> origins,
@@ -147,6 +150,7 @@ public record NodeConfig(
         credentials.s3SecretFile,
         s3Protocol,
         oidc,
+        ldap,
         postgresUri,
         next.setup,
         paths.origins,

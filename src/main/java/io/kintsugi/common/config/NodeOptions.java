@@ -167,6 +167,7 @@ public sealed class NodeOptions permits ServeOptions {
         s3SecretFile,
         S3ProtocolConfig.resolve(settings, file.s3()),
         OidcConfigParser.resolve(env, file.oidc()),
+        LdapConfigParser.resolve(env, file.ldap()),
         postgresUri,
         DeclaredSetup.resolve(
             mode(), env, file, mode() == NodeMode.DEV ? effectiveAccessKey : s3AccessKey),

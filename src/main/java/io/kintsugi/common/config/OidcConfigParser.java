@@ -60,20 +60,24 @@ final class OidcConfigParser {
         words(settings.list(null, "AUDIENCES", table.audiences(), "")),
         settings.text(null, "NAME_CLAIM", table.nameClaim(), "sub"),
         settings.text(null, "GROUPS_CLAIM", table.groupsClaim(), "groups"),
-        groups(settings.list(null, "GROUPS", null, ""), table),
+        groupTable(
+            settings.list(null, "GROUPS", null, ""),
+            table.groups(),
+            "KINTSUGI_OIDC_GROUPS must be a list of CLAIM_VALUE=GROUP, such as Storage Team=storage"),
         caFile.isEmpty() ? null : ConfiguredPaths.parse(caFile).toAbsolutePath().toString());
   }
 
-  private static Map<String, String> groups(List<String> pairs, OidcTable table) {
+  /// Returns the `KEY=GROUP` pairs of a variable, or else the table of the file.
+  static Map<String, String> groupTable(
+      List<String> pairs, @Nullable Map<String, String> fromFile, String syntaxError) {
     if (pairs.isEmpty()) {
-      return requireNonNullElse(table.groups(), Map.of());
+      return requireNonNullElse(fromFile, Map.of());
     }
     var groups = new HashMap<String, String>();
     for (var pair : pairs) {
       int equals = pair.lastIndexOf('=');
       if (equals < 1) {
-        throw new StartupException(
-            "KINTSUGI_OIDC_GROUPS must be a list of CLAIM_VALUE=GROUP, such as Storage Team=storage");
+        throw new StartupException(syntaxError);
       }
       groups.put(pair.substring(0, equals).strip(), pair.substring(equals + 1).strip());
     }

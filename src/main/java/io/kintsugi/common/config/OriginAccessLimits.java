@@ -7,6 +7,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The `[origin_access]` table, which limits what the API may make origins of.
@@ -34,6 +35,9 @@ public record OriginAccessLimits(
     if (file.oidc().clientSecretFile() != null) {
       sourceFiles.add(ConfiguredPaths.parse(file.oidc().clientSecretFile()));
     }
+    Stream.of(file.ldap().bindPasswordFile(), file.ldap().caFile())
+        .filter(Objects::nonNull)
+        .forEach(path -> sourceFiles.add(ConfiguredPaths.parse(path)));
     env.entrySet().stream()
         .filter(entry -> entry.getKey().matches("KINTSUGI_.*_FILE") && !entry.getValue().isEmpty())
         .map(entry -> ConfiguredPaths.parse(entry.getValue()))

@@ -11,6 +11,7 @@ import com.fasterxml.jackson.databind.exc.InvalidFormatException;
 import com.fasterxml.jackson.databind.exc.MismatchedInputException;
 import com.fasterxml.jackson.databind.exc.UnrecognizedPropertyException;
 import com.fasterxml.jackson.dataformat.toml.TomlMapper;
+import io.kintsugi.common.config.LdapConfigParser.LdapTable;
 import io.kintsugi.common.config.OidcConfigParser.OidcTable;
 import io.kintsugi.contract.origin.OriginKind;
 import java.lang.reflect.RecordComponent;
@@ -34,6 +35,7 @@ record TomlConfig(
     Cluster cluster,
     S3 s3,
     OidcTable oidc,
+    LdapTable ldap,
     Postgres postgres,
     @Nullable List<BucketTable> buckets,
     @Nullable List<UserTable> users,
@@ -53,6 +55,7 @@ record TomlConfig(
     cluster = orEmpty(cluster, Cluster.class);
     s3 = orEmpty(s3, S3.class);
     oidc = orEmpty(oidc, OidcTable.class);
+    ldap = orEmpty(ldap, LdapTable.class);
     postgres = orEmpty(postgres, Postgres.class);
     log = orEmpty(log, Log.class);
     gc = orEmpty(gc, Gc.class);

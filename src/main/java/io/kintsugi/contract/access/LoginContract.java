@@ -4,6 +4,7 @@ import io.kintsugi.contract.access.AccessContract.BrowserSession;
 import io.kintsugi.contract.access.AccessContract.Creator;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.bus.RpcMethod;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -22,7 +23,8 @@ public final class LoginContract {
 
   private static final long LOOKUP_TIMEOUT_MILLIS = 5_000;
 
-  /// Fails with AUTH_ERROR, alike for every cause, or with RATE_LIMIT_EXCEEDED without a check.
+  /// Fails with AUTH_ERROR, alike for every cause, or with RATE_LIMIT_EXCEEDED without a check. A
+  /// name that is not local fails like `LdapContract.VERIFY_LDAP_LOGIN`.
   public static final RpcMethod<PasswordLogin, SignedIn> SIGN_IN_WITH_PASSWORD =
       new RpcMethod<>("access.call.sign-in-with-password.v1", PasswordLogin.class, SignedIn.class);
 
@@ -95,7 +97,14 @@ public final class LoginContract {
   /// An attempt to open a browser session with a password.
   ///
   /// @param client the client's IPv4 address or IPv6 network
-  public record PasswordLogin(String sessionId, String client, String user, String password) {
+  /// @param user the local user that the name stands for
+  /// @param typedName for the LDAP directory, or null if only a local password counts
+  public record PasswordLogin(
+      String sessionId, String client, String user, String password, @Nullable String typedName) {
+    public PasswordLogin(String sessionId, String client, String user, String password) {
+      this(sessionId, client, user, password, null);
+    }
+
     @Override
     public String toString() {
       return "PasswordLogin[client=" + client + "]";
@@ -127,7 +136,7 @@ public final class LoginContract {
   public record GetLoginMethods() {}
 
   /// The name is null if no provider is configured.
-  public record LoginMethods(@Nullable String providerName) {}
+  public record LoginMethods(@Nullable String providerName, boolean ldap) {}
 
   public record StartOidcLogin(String redirectUri) {}
 
@@ -156,8 +165,9 @@ public final class LoginContract {
     }
   }
 
-  /// A person for whom the provider has vouched.
+  /// A person for whom the provider or the LDAP directory has vouched.
   ///
+  /// @param subject the provider's id of the person, or their escaped account name in the directory
   /// @param user a name in [Principal#EXTERNAL_NAME_SYNTAX]
   /// @param groups the local groups to which the claims were mapped
   /// @param revocationStamp that of the latest revocation at the sign-in, which tells those groups
@@ -168,12 +178,27 @@ public final class LoginContract {
       String user,
       List<String> groups,
       @Nullable Long revocationStamp) {
+    /// No provider can have it, because it is not a URL.
+    public static final String LDAP_ISSUER = "ldap";
+
+    /// A provider cannot revoke a key, nor can a directory that is away.
+    public static final Duration MAX_KEY_LIFETIME = Duration.ofHours(12);
+
     public ExternalIdentity {
       groups = List.copyOf(groups);
     }
 
     public ExternalIdentity(String issuer, String subject, String user, List<String> groups) {
       this(issuer, subject, user, groups, null);
+    }
+
+    public boolean comesFromLdap() {
+      return issuer.equals(LDAP_ISSUER);
+    }
+
+    /// Returns what the audit log shows beside the user.
+    public String credentialId() {
+      return comesFromLdap() ? Principal.LDAP_NAME_PREFIX + subject : user;
     }
   }
 

@@ -32,9 +32,17 @@ public record Principal(
   public static final String USER_NAME_SYNTAX = "[a-z0-9][a-z0-9._@-]{0,63}";
 
   /// Starts the name of an identity from the OpenID Connect provider. No user's name has a colon.
-  public static final String EXTERNAL_NAME_PREFIX = "oidc:";
+  public static final String OIDC_NAME_PREFIX = "oidc:";
 
-  public static final String EXTERNAL_NAME_SYNTAX = EXTERNAL_NAME_PREFIX + "[\\w.~%@:-]{1,255}";
+  /// Starts the name of a person from the LDAP directory, which goes on with the UUID of their
+  /// entry, and their credential id, which goes on with their account name.
+  public static final String LDAP_NAME_PREFIX = "ldap:";
+
+  public static final String LDAP_NAME_SYNTAX =
+      LDAP_NAME_PREFIX + "[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}";
+
+  public static final String EXTERNAL_NAME_SYNTAX =
+      "(?:" + OIDC_NAME_PREFIX + "[\\w.~%@:-]{1,255}|" + LDAP_NAME_SYNTAX + ")";
 
   /// The built-in user, who owns the configured and initial credentials.
   public static final String ADMIN_USER = "admin";
@@ -172,6 +180,11 @@ public record Principal(
         spelling,
         reach,
         formerGrants);
+  }
+
+  /// Returns whether a user name or credential id is that of an identity without an account here.
+  public static boolean isExternal(String nameOrId) {
+    return nameOrId.startsWith(OIDC_NAME_PREFIX) || nameOrId.startsWith(LDAP_NAME_PREFIX);
   }
 
   /// Returns the built-in user with all rights.

@@ -19,6 +19,7 @@ import io.kintsugi.gateway.rest.openapi.ApiContract;
 import io.kintsugi.gateway.rest.openapi.ApiOperation;
 import io.kintsugi.gateway.rest.resource.access.AccessResource;
 import io.kintsugi.gateway.rest.resource.access.IdentityResource;
+import io.kintsugi.gateway.rest.resource.access.LdapResource;
 import io.kintsugi.gateway.rest.resource.access.LoginResource;
 import io.kintsugi.gateway.rest.resource.access.SessionResource;
 import io.kintsugi.gateway.rest.resource.bucket.BucketResource;
@@ -246,6 +247,7 @@ public final class RestVerticle extends FeatureVerticle<RestVerticle.Settings> {
     var sessions =
         new SessionResource(authenticator, new AuditRecorder(env, "rest"), BuildVersion.TEXT);
     routes.addAll(sessions.routes());
+    routes.addAll(new LdapResource(env.bus()).routes());
     routes.addAll(new LoginResource(env, authenticator.proxies(), sessions).routes());
     routes.addAll(new CallerRightsResource(env, authenticator.proxies()).routes());
     routes.addAll(new ShareLinkResource(env, authenticator).routes());

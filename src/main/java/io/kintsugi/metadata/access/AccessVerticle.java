@@ -16,7 +16,10 @@ import io.kintsugi.contract.access.AccessContract.CredentialsChanged;
 import io.kintsugi.contract.access.IamImportContract;
 import io.kintsugi.contract.access.IdentityContract;
 import io.kintsugi.contract.access.IdentityContract.DeclareUsers;
+import io.kintsugi.contract.access.LdapContract;
+import io.kintsugi.contract.access.LdapSettings;
 import io.kintsugi.contract.access.LoginContract;
+import io.kintsugi.contract.access.LoginContract.LoginMethods;
 import io.kintsugi.contract.access.OidcSettings;
 import io.kintsugi.contract.access.ProvenanceContract;
 import io.kintsugi.contract.access.ProvenanceContract.Provenance;
@@ -34,12 +37,14 @@ import io.kintsugi.core.Secret;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.metadata.access.ldap.LdapClient;
 import io.kintsugi.metadata.access.oidc.OidcClient;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -63,7 +68,8 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
       @Nullable Path s3SecretFile,
       @Nullable Secret adminToken,
       @Nullable Secret adminLogin,
-      @Nullable OidcSettings oidc) {}
+      @Nullable OidcSettings oidc,
+      @Nullable LdapSettings ldap) {}
 
   private static final int POOL_SIZE = 3;
   private static final Duration PURGE_INTERVAL = Duration.ofHours(1);
@@ -130,12 +136,16 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
     var sealed = new SealedRecords(keys);
     var oidc =
         settings().oidc() == null ? null : new OidcClient(vertx, env, settings().oidc(), sealed);
+    var ldap = createLdapClient(env);
+    var ldapUsers = new LdapUserRepository(env, db, journal);
+    var ldapFollower = new LdapFollower(env, ldapUsers, ldap);
     var logins =
         new LoginResolver(
             passwords,
             identities,
             fencedAccess,
             revocations,
+            ldapFollower,
             oidc == null ? null : oidc.settings().issuer());
     var sessions = new BrowserSessionHandler(bus, db, sessionCodec, resolver, logins);
     var failedLogins =
@@ -157,11 +167,16 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
           bus.handle(ShareLinkContract.OPEN_SHARE_LINK, shareLinks::open);
           bus.handle(AccessContract.FIND_S3_KEY, resolver::findS3Key);
           bus.handle(LoginContract.FIND_EXTERNAL_PRINCIPAL, logins::findForS3);
+          var admission = new ExternalAdmission(db, logins, sessionCodec);
+          bus.handle(
+              LdapContract.TEST_LDAP, new LdapTestHandler(env.node(), ldap, identities)::test);
+          ldapFollower.start();
           handleLogins(
               bus,
               new PasswordHandler(
                   vertx, env, passwords, lineage, users, logins, sessionCodec, resolver),
-              new ExternalLoginHandler(oidc, db, logins, sessionCodec),
+              new ExternalLoginHandler(oidc, admission),
+              new LdapLoginHandler(env, ldap, ldapUsers, revocations, admission),
               new TemporaryKeyCodec(
                   sealed, issuer, revocations, tagTests, identities, fencedAccess));
           bus.handle(
@@ -196,7 +211,7 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
                       .eventually(resolver::copyInitialToken)
                       .eventually(index::refreshAllNodes));
           var importer =
-              new IamImporter(vertx, db, issuer, passwords, lineage, env.clock(), env.node());
+              new IamImporter(vertx, db, issuer, passwords, lineage, ldap, env.clock(), env.node());
           bus.handle(
               IamImportContract.IMPORT_IAM,
               request ->
@@ -261,12 +276,19 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
                   TaskKind.CREDENTIAL_PURGE,
                   () ->
                       ClockGuard.run(
-                          env, now -> purge(credentials, sessions, revocations, tagTests, now)))
+                          env,
+                          now ->
+                              purge(credentials, sessions, revocations, tagTests, ldapUsers, now)))
               .every(PURGE_INTERVAL)
               .withBackoff()
               .start();
           return bus.registered();
         });
+  }
+
+  private @Nullable LdapClient createLdapClient(RuntimeEnvironment env) {
+    var ldap = settings().ldap();
+    return ldap == null ? null : new LdapClient(vertx, ldap, env.clock(), env::nanos);
   }
 
   private Future<?> handleProvenance(
@@ -344,7 +366,9 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
         journal.journaled(
             handler.announced(request -> identities.changeGroup(request, promotions))));
     var oidc = settings().oidc();
-    var mappedGroups = oidc == null ? List.<String>of() : List.copyOf(oidc.groups().values());
+    var ldap = settings().ldap();
+    var mappedGroups = new ArrayList<String>(oidc == null ? List.of() : oidc.groups().values());
+    mappedGroups.addAll(ldap == null ? List.of() : ldap.groups().values());
     bus.handle(
         IdentityContract.REMOVE_GROUP,
         journal.journaled(
@@ -373,16 +397,21 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
         });
   }
 
-  private static void handleLogins(
+  private void handleLogins(
       MessageBus bus,
       PasswordHandler passwords,
       ExternalLoginHandler external,
+      LdapLoginHandler ldap,
       TemporaryKeyCodec temporaryKeys) {
-    bus.handle(LoginContract.SIGN_IN_WITH_PASSWORD, passwords::signIn);
+    var oidc = settings().oidc();
+    var methods = new LoginMethods(oidc == null ? null : oidc.name(), settings().ldap() != null);
+    var router = new PasswordLoginRouter(passwords, methods.ldap() ? ldap : null);
+    bus.handle(LoginContract.SIGN_IN_WITH_PASSWORD, router::signIn);
+    bus.handle(LdapContract.VERIFY_LDAP_LOGIN, ldap::verify);
     bus.handle(LoginContract.CHANGE_PASSWORD, passwords::change);
     bus.handle(LoginContract.SET_PASSWORD, passwords::set);
     bus.handle(LoginContract.GET_PASSWORD_STATUS, passwords::status);
-    bus.handle(LoginContract.GET_LOGIN_METHODS, _ -> external.methods());
+    bus.handle(LoginContract.GET_LOGIN_METHODS, _ -> Future.succeededFuture(methods));
     bus.handle(LoginContract.START_OIDC_LOGIN, external::start);
     bus.handle(LoginContract.FINISH_OIDC_LOGIN, external::finish);
     bus.handle(LoginContract.VERIFY_IDENTITY_TOKEN, external::verify);
@@ -395,8 +424,10 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
       BrowserSessionHandler sessions,
       TemporaryKeyRevocations revocations,
       SessionTagTests tagTests,
+      LdapUserRepository ldapUsers,
       Instant now) {
     return Future.join(
+        ldapUsers.removeExpiredBefore(now),
         tagTests.removeExpiredBefore(now),
         credentials.removeExpiredBefore(now.minus(EXPIRED_CREDENTIAL_RETENTION)),
         sessions.removeExpiredBefore(now.minus(ENDED_SESSION_RETENTION)),

@@ -160,7 +160,7 @@ final class CredentialProvenance {
       return Future.succeededFuture(true);
     }
     var session = caller.session();
-    boolean external = caller.credentialId().startsWith(Principal.EXTERNAL_NAME_PREFIX);
+    boolean external = Principal.isExternal(caller.credentialId());
     var subject = external && session != null ? sessions.open(session).subject() : null;
     var identity = subject == null ? null : subject.identity();
     var groups = identity == null ? List.<String>of() : identity.groups();
@@ -185,8 +185,7 @@ final class CredentialProvenance {
     }
     return CredentialIssuer.isTokenId(id)
         ? isTokenIndependent(queries, id)
-        : Future.succeededFuture(
-            HOST_IDS.contains(id) || id.startsWith(Principal.EXTERNAL_NAME_PREFIX));
+        : Future.succeededFuture(HOST_IDS.contains(id) || Principal.isExternal(id));
   }
 
   private Future<Boolean> isTokenIndependent(Queries queries, String id) {
@@ -229,7 +228,7 @@ final class CredentialProvenance {
   }
 
   private static boolean isNoS3Key(String id) {
-    return id.matches("(user|password|oidc):.*")
+    return id.matches("(user|password|oidc|ldap):.*")
         || id.equals(CONFIGURED_TOKEN_ID)
         || HOST_IDS.contains(id)
         || CredentialIssuer.isTokenId(id);

@@ -78,6 +78,10 @@ final class CredentialResolver {
         .filter(this::isConfigured);
   }
 
+  boolean isLoginName(String user) {
+    return configuredLoginName != null && AccessSyntax.toUserName(configuredLoginName).equals(user);
+  }
+
   boolean hasConfiguredToken() {
     return !configuredTokenHashes.isEmpty();
   }

@@ -83,11 +83,13 @@ final class IamImportPlan {
   private final Map<String, String> policyNames = new HashMap<>();
   private final Map<String, Group> groups = new HashMap<>();
   private final Map<String, String> userNames = new HashMap<>();
+  private final Set<String> ldapGroups = new HashSet<>();
 
   private final Map<String, MinioPolicyTranslator.Translation> translations = new HashMap<>();
   private final Map<String, Set<String>> policiesByUser = new HashMap<>();
   private final Map<String, List<String>> memberships;
   private final MinioIamArchive archive;
+  private final MinioLdapMappings ldap;
   private final IamFingerprint fingerprint;
   private final IdentitySnapshot existing;
   private final CredentialIssuer issuer;
@@ -103,11 +105,13 @@ final class IamImportPlan {
   /// Blocks for as long as the translation of all policies takes.
   IamImportPlan(
       MinioIamArchive archive,
+      MinioLdapMappings ldap,
       IdentitySnapshot existing,
       CredentialIssuer issuer,
       ImportIam request,
       Instant now) {
     this.archive = archive;
+    this.ldap = ldap;
     fingerprint = IamFingerprint.of(archive);
     this.existing = existing;
     this.issuer = issuer;
@@ -141,14 +145,12 @@ final class IamImportPlan {
     planAll(IamItemKind.GROUP, archive.groups(), this::planGroup);
     planAll(IamItemKind.USER, archive.users(), this::planUser);
     planAll(IamItemKind.KEY, archive.serviceAccounts(), this::planServiceAccount);
-    var external = new TreeSet<>(archive.externalMappings().keySet());
-    archive.userMappings().keySet().stream()
-        .filter(name -> !archive.users().containsKey(name))
-        .forEach(external::add);
-    archive.groupMappings().keySet().stream()
-        .filter(name -> !archive.groups().containsKey(name))
-        .forEach(external::add);
-    var note = List.of("The archive has no such user or group; it belongs to LDAP or OpenID.");
+    planAll(IamItemKind.GROUP, ldap.byDn(), this::planLdapGroup);
+    planAll(IamItemKind.MAPPING, ldap.byDn(), (dn, _, notes) -> planLdapMapping(dn, notes));
+    var external = new TreeSet<>(archive.mappingsOfExternalUsers().keySet());
+    external.addAll(archive.mappingsOfExternalGroups().keySet());
+    external.removeAll(ldap.byDn().keySet());
+    var note = List.of("The archive has no such user or group; it belongs to OpenID.");
     external.forEach(name -> report(IamItemKind.MAPPING, name, IamItemOutcome.SKIPPED, note));
     var onlyHere = List.of("It works only here. If it was removed from MinIO, revoke it here too.");
     for (var id : keysOfSource) {
@@ -278,6 +280,31 @@ final class IamImportPlan {
     var outcome = decide("group", name, existing.groups().get(name), group, newGroups);
     groups.put(sourceName, group);
     return outcome;
+  }
+
+  private IamItemOutcome planLdapGroup(String dn, JsonNode mapping, List<String> notes) {
+    var name = toName(ldap.groupNameOf(dn));
+    noteRenaming(dn, name, notes);
+    var group = new Group(name, false, List.of(), policiesOf(mapping), List.of());
+    var current = existing.groups().get(name);
+    require(
+        current != null
+            || !ldap.isGiven(name)
+            || Collections.disjoint(group.policies(), policiesForOtherBuckets),
+        "It would reach buckets outside this import." + CONFIRM);
+    var outcome = decide("group", name, current, group, newGroups);
+    ldapGroups.add(dn);
+    return outcome;
+  }
+
+  private IamItemOutcome planLdapMapping(String dn, List<String> notes) {
+    require(ldapGroups.contains(dn), "The group for its policies was not imported.");
+    var mapped = ldap.mappedGroupOf(dn);
+    require(mapped != null, ldap.adviseOn(dn));
+    if (!ldap.groupNameOf(dn).equals(mapped)) {
+      notes.add("[ldap.groups] gives it the group " + mapped + " instead.");
+    }
+    return IamItemOutcome.UNCHANGED;
   }
 
   private <T> IamItemOutcome decide(
@@ -423,6 +450,10 @@ final class IamImportPlan {
   private IamItemOutcome planServiceAccount(String accessKey, JsonNode source, List<String> notes) {
     var parent = source.path("parent").asText();
     boolean ofUser = archive.users().containsKey(parent);
+    require(
+        ofUser || !MinioLdapMappings.isDn(parent),
+        "It belongs to %.200s in the LDAP directory, whose people have only temporary keys here. Give its application a key of a local user."
+            .formatted(parent));
     require(
         ofUser || parent.equals(rootUser),
         "Its parent %.64s is not a user in the archive. If that is MinIO's root user, name it as such."

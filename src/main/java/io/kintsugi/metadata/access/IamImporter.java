@@ -8,6 +8,7 @@ import io.kintsugi.contract.access.IamImportContract.IamImportReport;
 import io.kintsugi.contract.access.IamImportContract.IamItemOutcome;
 import io.kintsugi.contract.access.IamImportContract.ImportIam;
 import io.kintsugi.core.KeyedSerialExecutor;
+import io.kintsugi.metadata.access.ldap.LdapClient;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.time.InstantSource;
@@ -17,11 +18,14 @@ import org.jspecify.annotations.Nullable;
 
 /// Imports an archive of MinIO in one transaction, so that a crash leaves all of it or nothing.
 final class IamImporter {
+  private record Source(MinioIamArchive archive, MinioLdapMappings ldap) {}
+
   private final Vertx vertx;
   private final FeatureDatabase db;
   private final CredentialIssuer issuer;
   private final PasswordRepository passwords;
   private final CredentialLineage lineage;
+  private final @Nullable LdapClient directory;
   private final InstantSource clock;
   private final String node;
 
@@ -34,8 +38,10 @@ final class IamImporter {
       CredentialIssuer issuer,
       PasswordRepository passwords,
       CredentialLineage lineage,
+      @Nullable LdapClient directory,
       InstantSource clock,
       String node) {
+    this.directory = directory;
     this.passwords = passwords;
     this.lineage = lineage;
     this.vertx = vertx;
@@ -48,19 +54,24 @@ final class IamImporter {
   Future<IamImportReport> run(ImportIam request) {
     return imports.submit(() ->
         vertx
-            .executeBlocking(
-                () -> MinioIamArchive.read(Base64.getDecoder().decode(request.archive())), false)
-            .compose(archive ->
+            .executeBlocking(() -> parse(request), false)
+            .map(parsed -> requireNonNull(parsed))
+            .compose(source -> source.ldap().findIdsIn(directory).map(source))
+            .compose(source ->
                 request.dryRun()
-                    ? preview(requireNonNull(archive), request)
-                    : IdentityTransaction.run(
-                        db, tx -> run(tx, requireNonNull(archive), request))));
+                    ? preview(source, request)
+                    : IdentityTransaction.run(db, tx -> run(tx, source, request))));
   }
 
-  private Future<IamImportReport> run(
-      IdentityTransaction tx, MinioIamArchive archive, ImportIam request) {
+  private Source parse(ImportIam request) {
+    var archive = MinioIamArchive.read(Base64.getDecoder().decode(request.archive()));
+    return new Source(
+        archive, new MinioLdapMappings(archive, directory == null ? null : directory.settings()));
+  }
+
+  private Future<IamImportReport> run(IdentityTransaction tx, Source source, ImportIam request) {
     return IdentitySnapshot.read(tx)
-        .compose(existing -> plan(archive, existing, request))
+        .compose(existing -> plan(source, existing, request))
         .compose(plan ->
             plan.apply(tx, passwords)
                 .compose(_ -> lineage.record(tx, plan.newAccessKeys(), request.creator()))
@@ -69,17 +80,19 @@ final class IamImporter {
   }
 
   /// Plans without the lock, so that a source cannot delay revocations with each of its passes.
-  private Future<IamImportReport> preview(MinioIamArchive archive, ImportIam request) {
+  private Future<IamImportReport> preview(Source source, ImportIam request) {
     return IdentityTransaction.run(db, IdentitySnapshot::read)
-        .compose(existing -> plan(archive, existing, request))
+        .compose(existing -> plan(source, existing, request))
         .map(IamImportPlan::report);
   }
 
-  private Future<IamImportPlan> plan(
-      MinioIamArchive archive, IdentitySnapshot existing, ImportIam request) {
+  private Future<IamImportPlan> plan(Source source, IdentitySnapshot existing, ImportIam request) {
     return vertx
         .executeBlocking(
-            () -> new IamImportPlan(archive, existing, issuer, request, clock.instant()), false)
+            () ->
+                new IamImportPlan(
+                    source.archive(), source.ldap(), existing, issuer, request, clock.instant()),
+            false)
         .map(planned -> requireNonNull(planned));
   }
 

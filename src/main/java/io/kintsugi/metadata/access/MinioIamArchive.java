@@ -33,7 +33,8 @@ record MinioIamArchive(
     Map<String, JsonNode> serviceAccounts,
     Map<String, JsonNode> userMappings,
     Map<String, JsonNode> groupMappings,
-    Map<String, JsonNode> externalMappings) {
+    Map<String, JsonNode> stsUserMappings,
+    Map<String, JsonNode> stsGroupMappings) {
   static final int MAX_INFLATED_BYTES = 8 << 20;
   static final int MAX_ITEMS_PER_FILE = 5_000;
 
@@ -83,8 +84,6 @@ record MinioIamArchive(
       }
     }
     Function<String, Map<String, JsonNode>> content = file -> files.getOrDefault(file, Map.of());
-    var external = new TreeMap<String, JsonNode>();
-    OPTIONAL.forEach(file -> external.putAll(content.apply(file)));
     return new MinioIamArchive(
         content.apply("policies"),
         content.apply("users"),
@@ -92,7 +91,26 @@ record MinioIamArchive(
         content.apply("svcaccts"),
         content.apply("user_mappings"),
         content.apply("group_mappings"),
-        external);
+        content.apply("stsuser_mappings"),
+        content.apply("stsgroup_mappings"));
+  }
+
+  /// Returns the policies of those whom an identity provider or a directory names, like
+  /// [#mappingsOfExternalGroups].
+  Map<String, JsonNode> mappingsOfExternalUsers() {
+    return external(userMappings, users, stsUserMappings);
+  }
+
+  Map<String, JsonNode> mappingsOfExternalGroups() {
+    return external(groupMappings, groups, stsGroupMappings);
+  }
+
+  private static Map<String, JsonNode> external(
+      Map<String, JsonNode> mappings, Map<String, JsonNode> own, Map<String, JsonNode> sts) {
+    var external = new TreeMap<>(mappings);
+    external.keySet().removeAll(own.keySet());
+    external.putAll(sts);
+    return external;
   }
 
   /// Returns the names of each user's groups. Throws INVALID_REQUEST.

@@ -50,14 +50,18 @@ final class PasswordCheckQueue {
               FailureCode.RATE_LIMIT_EXCEEDED,
               "Too many passwords are waiting to be checked. Try again shortly."));
     }
-    return limiter
-        .count(new CountTokenRequest(env.node(), client, attempt.user(), ATTEMPTS_PER_MINUTE))
+    return countAttempt(client, attempt.user())
         .compose(_ -> {
           queued.add(attempt);
           return serial
               .submit(() -> Future.succeededFuture().compose(_ -> check.get()).recover(this::pause))
               .andThen(_ -> queued.remove(attempt));
         });
+  }
+
+  /// Fails with RATE_LIMIT_EXCEEDED if the client has tried this subject too often.
+  Future<?> countAttempt(String client, String subject) {
+    return limiter.count(new CountTokenRequest(env.node(), client, subject, ATTEMPTS_PER_MINUTE));
   }
 
   private boolean hasRoomFor(Attempt attempt) {

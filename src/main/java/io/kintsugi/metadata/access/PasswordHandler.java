@@ -24,6 +24,7 @@ import io.kintsugi.metadata.access.PasswordRepository.StoredPassword;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.WorkerExecutor;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
@@ -67,6 +68,26 @@ final class PasswordHandler {
 
   Future<SignedIn> signIn(PasswordLogin login) {
     return queue.submit(login.client(), login.user(), () -> openSession(login));
+  }
+
+  /// Returns nothing unless one of the spellings is the name of a local login.
+  Future<Optional<SignedIn>> signInIfLocal(PasswordLogin login, List<String> spellings) {
+    return queue.submit(
+        login.client(),
+        login.user(),
+        () ->
+            isLocal(spellings)
+                .compose(local ->
+                    local
+                        ? openSession(login).map(Optional::of)
+                        : Future.succeededFuture(Optional.empty())));
+  }
+
+  /// The configured login must work without the database.
+  private Future<Boolean> isLocal(List<String> names) {
+    return names.contains(Principal.ADMIN_USER) || names.stream().anyMatch(tokens::isLoginName)
+        ? Future.succeededFuture(true)
+        : passwords.existsForAny(names);
   }
 
   /// The configured login opens the session of its token, which ends when that is changed.
@@ -167,7 +188,7 @@ final class PasswordHandler {
     return new SignedIn(principal, sessions.issue(login.sessionId(), subject));
   }
 
-  private static KintsugiException wrongPassword() {
+  static KintsugiException wrongPassword() {
     return KintsugiException.of(FailureCode.AUTH_ERROR, "The user name or password is wrong.");
   }
 }

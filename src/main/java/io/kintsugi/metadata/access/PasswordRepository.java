@@ -59,6 +59,14 @@ record PasswordRepository(FeatureDatabase db, KeyRing keys, CredentialIssuer iss
                 : Future.succeededFuture(found));
   }
 
+  /// Also counts a password that does not work at present.
+  Future<Boolean> existsForAny(List<String> users) {
+    return db.query(
+            "SELECT FROM user_password WHERE user_name = ANY ($1)",
+            (Object) IdentityTransaction.toArray(users))
+        .map(rows -> rows.size() > 0);
+  }
+
   /// Returns the row as it is stored, whatever the state of its key.
   Future<Optional<StoredPassword>> findForUpdate(IdentityTransaction tx, String user) {
     return tx.query("SELECT * FROM user_password WHERE user_name = $1 FOR UPDATE", user)

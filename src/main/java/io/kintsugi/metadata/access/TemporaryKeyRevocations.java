@@ -93,6 +93,13 @@ final class TemporaryKeyRevocations {
         .map(snapshot -> snapshot.stamps().getOrDefault(LOGIN + user, 0L) > stamp);
   }
 
+  /// Returns whether all keys of an identity have been revoked since it signed in.
+  Future<Boolean> isRevoked(ExternalIdentity identity) {
+    long stamp = requireNonNullElse(identity.revocationStamp(), 0L);
+    return recentSnapshot()
+        .map(snapshot -> snapshot.stamps().getOrDefault(USER + identity.user(), 0L) > stamp);
+  }
+
   /// Returns the groups of an identity that have not been removed since it signed in.
   Future<List<String>> remainingGroups(ExternalIdentity identity) {
     long stamp = requireNonNullElse(identity.revocationStamp(), 0L);

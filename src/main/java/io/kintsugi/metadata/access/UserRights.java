@@ -1,8 +1,10 @@
 package io.kintsugi.metadata.access;
 
+import io.kintsugi.common.authorization.BucketPolicyParser;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.access.SiteReach;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -30,6 +32,16 @@ record UserRights(
   UserRights withReach(SiteReach value) {
     return new UserRights(
         exists, disabled, permissions, policies, policyNames, denials, spelling, value);
+  }
+
+  /// Adds what other rights deny, and nothing that they allow.
+  UserRights withDenialsOf(UserRights other) {
+    var all = new ArrayList<>(denials);
+    all.addAll(other.denials);
+    other.policies.forEach(
+        document -> BucketPolicyParser.keepDenyStatements(document).ifPresent(all::add));
+    return new UserRights(
+        exists, disabled, permissions, policies, policyNames, all, spelling, reach);
   }
 
   boolean maySignIn() {

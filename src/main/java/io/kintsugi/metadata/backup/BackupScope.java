@@ -42,6 +42,7 @@ record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule>
                   Map.entry("declared_user", new AddMissing("true")),
                   Map.entry("node_declaration", new Omit()),
                   Map.entry("session_tag_test", new Omit()),
+                  Map.entry("ldap_user", new Omit()),
                   Map.entry("bootstrap", new AddMissing("true")),
                   Map.entry(
                       "audit_entry", new MergeLog("time, seq", "user_name, credential_id, action")),

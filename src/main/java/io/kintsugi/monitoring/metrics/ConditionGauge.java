@@ -74,6 +74,7 @@ enum ConditionGauge {
   JOB_FAILING("1 if the periodic job keeps failing, is stalled or does not respond"),
   JOB_CONSECUTIVE_FAILURES("Failed runs of the periodic job since it last succeeded"),
   JOB_LAST_SUCCESS_TIMESTAMP_SECONDS("Time at which the periodic job last succeeded"),
+  LDAP_FAILING("1 if the node keeps failing to check people against the LDAP directory"),
   TASK_FAILURE_AGE_SECONDS("Time since a scan or heal last failed, or since 1970 if none has"),
   VERIFICATION_AGE_RATIO("Highest verification age of any bucket, relative to its maximum"),
   VERIFICATION_BANDWIDTH_RATIO("Scan bandwidth that the maximum ages need, relative to the limit"),

@@ -91,6 +91,9 @@ final class JobGauges {
     // Without a value, a restart neither raises an alert nor resolves one.
     if (failing || !undecided) {
       sink.accept(ConditionGauge.JOB_FAILING, labels, failing ? 1 : 0);
+      if (report.job().kind() == TaskKind.LDAP_CHECK) {
+        sink.accept(ConditionGauge.LDAP_FAILING, labels, failing ? 1 : 0);
+      }
     }
   }
 

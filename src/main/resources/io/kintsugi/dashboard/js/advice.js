@@ -60,6 +60,7 @@ export const ALERT_ADVICE = new Map(Object.entries({
   OriginDisabled: ['Enable it when your work on it is done, or remove it if it is gone for good.', 'origins'],
   OriginInodesLow: ['Delete other files on it, or drain it and create its file system with more inodes.', 'origins'],
   CredentialsExpiring: ['Issue new ones, and remove the old ones.', 'keys'],
+  LdapFailing: ['Choose Test LDAP on the page of users, and fix the step that fails.', 'users'],
   ChannelFailing: ['Fix the receiver or the channel, and send a test.', 'channels'],
   NotificationTargetBehind: ['Fix, speed up or enable the receiver, and send a test. A larger backlog gives it more time.', 'integrations'],
   NotificationEventsDropped: ['Fix the receiver, and have its application list the buckets to catch up.', 'integrations'],

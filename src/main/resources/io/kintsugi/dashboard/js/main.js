@@ -14,7 +14,7 @@ import { RequestsPage } from './pages/requests.js';
 import { ImportPage } from './pages/imports.js';
 import { IntegrationsPage } from './pages/integrations.js';
 import { KeysPage, OwnKeysPage } from './pages/keys.js';
-import { LoginPage, PasswordDialog, SessionExpiredDialog, canHavePassword, finishProviderLogin } from './pages/login.js';
+import { LoginPage, PasswordDialog, SessionExpiredDialog, canHavePassword, finishProviderLogin, signInName } from './pages/login.js';
 import { OriginsPage } from './pages/origins.js';
 import { OverviewPage } from './pages/overview.js';
 import { PoliciesPage } from './pages/policies.js';
@@ -116,7 +116,7 @@ function Navigation({ route }) {
 function Account({ user }) {
   return html`
     <div class="account">
-      <div><strong>${user.user}</strong><span>Version ${user.version}</span></div>
+      <div><strong>${signInName(user)}</strong><span>Version ${user.version}</span></div>
       <${ThemeButton} />
       ${canHavePassword(user) && html`
         <${DialogButton} style="btn-icon" label="Change your password" dialog=${html`<${PasswordDialog} user=${user.user} />`}>
@@ -217,7 +217,7 @@ function App() {
   if (user === null) return html`<${LoginPage} notice=${loginError?.message ?? (error?.status === 403 && error.message)} />`;
   if (!user) return error && html`<${Empty} icon="plug" title="Waiting for the node">${error.message}<//>`;
   return html`
-    ${expired && html`<${SessionExpiredDialog} user=${user.user} />`}
+    ${expired && html`<${SessionExpiredDialog} user=${signInName(user)} />`}
     <${Shell} user=${user} expired=${expired} /><${UploadPanel} hidden=${expired} /><${Overlays} /><${RiskDialog} />`;
 }
 

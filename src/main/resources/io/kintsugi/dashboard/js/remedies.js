@@ -39,6 +39,7 @@ const REMEDIES = {
   system: () => link('#/system', 'Open System'),
   tasks: () => link('#/tasks', 'Show tasks'),
   tree: ({ ids: [name] }) => link(url`#/buckets?tree=${name}&settings=verification`, 'Show verification'),
+  users: () => adminLink('#/users', 'Show users'),
   'abort-uploads': () => can('admin') && html`
     <${ConfirmButton} label="Abort uploads" title="Abort the abandoned uploads" style="btn-sm btn-default" action=${abortUploads} done="Sweep started"><${AbandonedUploads} /><//>`,
   'collect-garbage': () => action('Free deleted space', () => request('POST', '/api/v1/gc/run', {}), 'Garbage collection started'),

@@ -13,6 +13,10 @@ sealed interface AccessCredential {
   /// The name is the access key.
   record S3Key(String name, String user, String secret) implements AccessCredential {}
 
+  /// The temporary key of a person in the LDAP directory. The name is the access key.
+  record LdapKey(String name, String user, String secret, String sessionToken)
+      implements AccessCredential {}
+
   /// The name is the token's id.
   record Token(String name, String user, String secret) implements AccessCredential {}
 

@@ -25,7 +25,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 ///
 /// Each seed runs every [AccessOperation] once, in a random [AccessWorld] of its own, and compares
 /// the [AccessMatrix] before and after it. The [#LONG_OPERATIONS] run only if they are named, or
-/// with `-Dkintsugi.long=true`. Needs `minio` and MinIO's `mc` on the PATH.
+/// with `-Dkintsugi.long=true`. Needs `slapd`, and `minio` and MinIO's `mc` on the PATH.
 @ExtendWith(NodeLogs.class)
 class AccessInvariantIT {
   private static final long FIRST_SEED = Long.getLong("kintsugi.access.seed", 1);

@@ -3,6 +3,7 @@ package io.kintsugi.e2e.access;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.e2e.access.AccessCredential.Anonymous;
+import io.kintsugi.e2e.access.AccessCredential.LdapKey;
 import io.kintsugi.e2e.access.AccessCredential.S3Key;
 import io.kintsugi.e2e.access.AccessServer.Response;
 import io.kintsugi.e2e.access.AccessServer.StoredVersion;
@@ -81,7 +82,7 @@ final class AccessMatrix {
       return false;
     }
     accepted.add(caller);
-    if (caller instanceof S3Key || caller instanceof Anonymous) {
+    if (caller instanceof S3Key || caller instanceof LdapKey || caller instanceof Anonymous) {
       PROBING_CALLERS.acquire();
       try {
         for (var version : versions) {

@@ -28,6 +28,7 @@ enum AccessOperation {
   REUSE_USER_NAME(Needs.NODE, IdentityAccessSteps::reuseUserNames),
   REUSE_GROUP_AND_POLICY_NAMES(Needs.NODE, IdentityAccessSteps::reuseGroupAndPolicyNames),
   ENABLE_KEY(Needs.NODE, IdentityAccessSteps::enableKey),
+  CHANGE_DIRECTORY(Needs.NODE, LdapAccessSteps::changeDirectory),
   IMPORT_FROM_MINIO(Needs.NODE, IdentityAccessSteps::importFromMinio),
   RELOAD(Needs.NODE, NodeAccessSteps::reload),
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.common.config.TestCertificates;
 import io.kintsugi.e2e.access.AccessCredential.Anonymous;
+import io.kintsugi.e2e.access.AccessCredential.LdapKey;
 import io.kintsugi.e2e.access.AccessCredential.Password;
 import io.kintsugi.e2e.access.AccessCredential.S3Key;
 import io.kintsugi.e2e.access.AccessCredential.Token;
@@ -45,7 +46,7 @@ record AccessServer(String name, String s3Url, String restUrl, S3Key admin, Http
 
   /// A refused credential gets the last code after many failures from one address.
   private static final Set<String> REFUSED_KEY =
-      Set.of("InvalidAccessKeyId", "SignatureDoesNotMatch", "SlowDown");
+      Set.of("InvalidAccessKeyId", "InvalidToken", "SignatureDoesNotMatch", "SlowDown");
 
   record Response(int status, String body) {
     boolean succeeded() {
@@ -126,7 +127,12 @@ record AccessServer(String name, String s3Url, String restUrl, S3Key admin, Http
       all.put("Content-MD5", List.of(Base64.getEncoder().encodeToString(md5(body))));
     }
     var request = newRequest(method, uri, body);
-    (caller instanceof S3Key key ? sign(key, method, uri, body, all) : all)
+    if (caller instanceof LdapKey key) {
+      all.put("x-amz-security-token", List.of(key.sessionToken()));
+    }
+    var signer =
+        caller instanceof LdapKey key ? new S3Key(key.name(), key.user(), key.secret()) : caller;
+    (signer instanceof S3Key key ? sign(key, method, uri, body, all) : all)
         .forEach((name, values) -> {
           if (!name.equalsIgnoreCase("Host")) {
             request.header(name, values.getFirst());
@@ -179,15 +185,24 @@ record AccessServer(String name, String s3Url, String restUrl, S3Key admin, Http
     return rest(method, path, JsonObject.of());
   }
 
+  LdapKey logInWithLdap(String name, String password) throws Exception {
+    var key = rest("POST", "login/ldap/key", JsonObject.of("user", name, "password", password));
+    return new LdapKey(
+        key.getString("access_key"),
+        key.getString("user"),
+        key.getString("secret_key"),
+        key.getString("session_token"));
+  }
+
   /// Returns whether the credential authenticates, whatever it may do then.
   boolean accepts(AccessCredential credential) throws Exception {
     return switch (credential) {
       case Anonymous _ -> true;
-      case S3Key key -> {
-        var response = s3(key, "GET", "/", "");
+      case S3Key _, LdapKey _ -> {
+        var response = s3(credential, "GET", "/", "");
         var code = element(response.body(), "Code");
         assertThat(response.succeeded() || response.status() == 403 || REFUSED_KEY.contains(code))
-            .as("ListBuckets with %s on %s: %s", key.name(), name, response)
+            .as("ListBuckets with %s on %s: %s", credential.name(), name, response)
             .isTrue();
         yield !REFUSED_KEY.contains(code);
       }

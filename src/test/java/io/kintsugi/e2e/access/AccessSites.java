@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import io.kintsugi.e2e.support.CommandRunner;
 import io.kintsugi.e2e.support.RunningMinio;
 import io.kintsugi.e2e.support.RunningSite;
+import io.kintsugi.metadata.access.ldap.ExternalOpenLdap;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -26,12 +27,15 @@ final class AccessSites implements AutoCloseable {
   record Site(RunningSite running, AccessServer server, Path configFile) {}
 
   private final Path directory;
+  private final ExternalOpenLdap ldap;
+  private String ldapConfig = "";
 
   /// The primary comes first.
   private final List<Site> sites = new ArrayList<>();
 
-  private AccessSites(Path directory) throws IOException {
+  private AccessSites(Path directory) throws Exception {
     this.directory = Files.createDirectories(directory);
+    ldap = new ExternalOpenLdap(directory.resolve("ldap"));
   }
 
   /// Starts a node whose configuration declares a user, or two sites that replicate all buckets and
@@ -39,6 +43,7 @@ final class AccessSites implements AutoCloseable {
   static AccessSites start(Path directory, boolean withReplica) throws Exception {
     var started = new AccessSites(directory);
     try {
+      started.ldapConfig = withReplica ? "" : LdapAccessSteps.configure(started.ldap, directory);
       started.add("a", withReplica ? List.of() : DECLARED_KEYS);
       if (withReplica) {
         started.primary().server().s3AsAdmin("PUT", "/" + HEARTBEAT_BUCKET, "");
@@ -60,8 +65,7 @@ final class AccessSites implements AutoCloseable {
     sites.add(new Site(site, AccessServer.of(site), config));
   }
 
-  static void writeConfig(Path file, List<String> declaredKeys, String softDelete)
-      throws IOException {
+  void writeConfig(Path file, List<String> declaredKeys, String softDelete) throws IOException {
     var toml = new StringBuilder("[s3]\ndefault_soft_delete = \"" + softDelete + "\"\n");
     if (!declaredKeys.isEmpty()) {
       toml.append("[[users]]\nname = \"" + DECLARED_USER + "\"\n");
@@ -71,12 +75,16 @@ final class AccessSites implements AutoCloseable {
           "[[users.keys]]\naccess_key = \"%s\"\nsecret_key = \"%s\"\n"
               .formatted(key, RunningMinio.secretOf(key)));
     }
-    var staged = Files.writeString(file.resolveSibling("staged.toml"), toml);
+    var staged = Files.writeString(file.resolveSibling("staged.toml"), toml + ldapConfig);
     Files.move(staged, file, StandardCopyOption.ATOMIC_MOVE);
   }
 
   Path directory() {
     return directory;
+  }
+
+  ExternalOpenLdap ldap() {
+    return ldap;
   }
 
   Site primary() {
@@ -130,6 +138,7 @@ final class AccessSites implements AutoCloseable {
 
   @Override
   public void close() {
+    ldap.close();
     for (var site : sites) {
       site.server().close();
       site.running().close();

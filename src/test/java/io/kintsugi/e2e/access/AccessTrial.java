@@ -30,7 +30,11 @@ final class AccessTrial {
     this.sites = sites;
     // The first values of Random are nearly equal for consecutive seeds.
     var random = new Random(new SplittableRandom(seed * 31 + name.hashCode()).nextLong());
-    world = new AccessWorld("w" + Integer.toUnsignedString(name.hashCode(), 36), random);
+    world = new AccessWorld(prefixOf(name), random);
+  }
+
+  static String prefixOf(String name) {
+    return "w" + Integer.toUnsignedString(name.hashCode(), 36);
   }
 
   AccessSites sites() {

@@ -15,7 +15,7 @@ final class NodeAccessSteps {
     var server = trial.populate();
     var site = trial.sites().primary();
     trial.recordAccess(server);
-    AccessSites.writeConfig(site.configFile(), AccessSites.DECLARED_KEYS, "8d");
+    trial.sites().writeConfig(site.configFile(), AccessSites.DECLARED_KEYS, "8d");
     await("the reload")
         .atMost(RunningSite.TIMEOUT)
         .until(() ->
@@ -32,6 +32,7 @@ final class NodeAccessSteps {
     var file = trial.sites().directory().resolve("settings.backup");
     var expendable = AccessChanges.addExpendable(world, server, "late");
     site.runCommand("backup create " + file);
+    LdapAccessSteps.addPeople(trial, server);
     AccessChanges.revoke(world, server, expendable);
     AccessChanges.tightenAll(world, server);
     trial.recordAccess(server);
@@ -55,13 +56,16 @@ final class NodeAccessSteps {
     var id = AccessSites.DECLARED_KEYS.getLast();
     var dropped = new S3Key(id, AccessSites.DECLARED_USER, RunningMinio.secretOf(id));
     world.credentials().add(dropped);
+    var member = LdapAccessSteps.addPeople(trial, server);
     AccessChanges.tightenAll(world, server);
-    assertThat(trial.recordAccess(server).accepts(dropped)).isTrue();
+    var before = trial.recordAccess(server);
+    assertThat(before.accepts(dropped)).isTrue();
 
-    AccessSites.writeConfig(site.configFile(), AccessSites.DECLARED_KEYS.subList(0, 1), "7d");
+    trial.sites().writeConfig(site.configFile(), AccessSites.DECLARED_KEYS.subList(0, 1), "7d");
     world.revoked().add(dropped);
     loseAndRebuildCatalog(trial);
     trial.checkAccessToSameData(server);
+    assertThat(server.accepts(member)).isEqualTo(before.accepts(member));
   }
 
   static void rebuildAfterRenames(AccessTrial trial) throws Exception {

@@ -62,6 +62,7 @@ class MinioInvocationIT {
           data                            | MINIO_KMS_AUTO_ENCRYPTION=on  | mc encrypt set
           data                            | MINIO_API_ROOT_ACCESS=disable | would weaken
           data                            | MINIO_STS_DURATION=1h         | would weaken
+          data                            | MINIO_IDENTITY_LDAP_SERVER_ADDR=dc | USER_DN_SEARCH_BASE_DN
           data                            | MINIO_POLICY_PLUGIN_URL=http://opa | would weaken
           data                            | MINIO_AUDIT_WEBHOOK_ENABLE_A=on | would weaken
           """)

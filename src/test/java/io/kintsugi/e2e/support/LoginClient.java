@@ -1,5 +1,6 @@
 package io.kintsugi.e2e.support;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -8,10 +9,13 @@ import io.kintsugi.gateway.rest.RestTestClient.Response;
 import io.kintsugi.metadata.access.oidc.ExternalOidcProvider;
 import io.vertx.core.json.JsonObject;
 import java.net.URI;
+import java.net.URLEncoder;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -39,6 +43,14 @@ public record LoginClient(RunningNode node) {
     public static String cookieOf(Response response) {
       return requireNonNull(response.header("Set-Cookie")).split(";", 2)[0];
     }
+  }
+
+  /// Starts a node with [#ADMIN_TOKEN] and these further variables.
+  public static RunningNode serve(Path data, Map<String, String> variables) {
+    var command = new ArrayList<>(List.of("env", "KINTSUGI_ADMIN_TOKEN=" + ADMIN_TOKEN));
+    variables.forEach((name, value) -> command.add(name + "=" + value));
+    return RunningNode.start(
+        data, command, "serve", "--listen=127.0.0.1", "--tls=off", "--origins=3");
   }
 
   public Response call(String method, String path, @Nullable JsonObject body, String... headers) {
@@ -120,6 +132,13 @@ public record LoginClient(RunningNode node) {
 
   public String assumeRoleWithWebIdentity(String token) throws Exception {
     return callSts(null, "", "Action=AssumeRoleWithWebIdentity&WebIdentityToken=" + token);
+  }
+
+  public String assumeRoleWithLdap(String name, String password) throws Exception {
+    var form =
+        "Action=AssumeRoleWithLDAPIdentity&LDAPUsername=%s&LDAPPassword=%s"
+            .formatted(URLEncoder.encode(name, UTF_8), URLEncoder.encode(password, UTF_8));
+    return callSts(null, "", form);
   }
 
   public String callSts(@Nullable AwsCredentials signer, String signedForm, String form)

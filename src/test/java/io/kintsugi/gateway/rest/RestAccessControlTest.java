@@ -241,7 +241,7 @@ class RestAccessControlTest extends RestFixture {
             + "|insertMetric(Batch)?|insertValue|receiveRemoteWrite";
     var withoutEffect = "computeOnWorker|planPool|startOidcLogin|signIn|signOut";
     var auditedByHandler =
-        "signInWithPassword|changePassword|finishOidcLogin|shareObject|shareTreeFile"
+        "signInWithPassword|changePassword|finishOidcLogin|getKeyWithLdap|shareObject|shareTreeFile"
             + "|(start|cancel)Move";
     for (var operation : ApiContract.load(vertx).await().operations()) {
       boolean audited =

@@ -2016,7 +2016,17 @@ class AccessVerticleIT {
   private AccessVerticle.Settings settings(@Nullable String token) {
     var secret = token == null ? null : new Secret(token);
     return new AccessVerticle.Settings(
-        database, data, data.resolve("key"), true, configuredKey, null, null, secret, null, null);
+        database,
+        data,
+        data.resolve("key"),
+        true,
+        configuredKey,
+        null,
+        null,
+        secret,
+        null,
+        null,
+        null);
   }
 
   private InitialCredentials createInitial() {

@@ -41,6 +41,7 @@ public enum TaskKind implements LabeledEnum {
   ORIGIN_RECORDING(Scope.NODE, "origin"),
   CREDENTIAL_REFRESH(Scope.NODE, "access"),
   CREDENTIAL_PURGE(Scope.NODE, "access"),
+  LDAP_CHECK(Scope.NODE, "access"),
   DATABASE_CHECK(Scope.NODE, "catalog"),
   CLOCK_CHECK(Scope.NODE, "member"),
   METRICS_HISTORY(Scope.NODE, "metrics"),

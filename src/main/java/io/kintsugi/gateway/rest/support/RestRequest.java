@@ -198,8 +198,7 @@ public final class RestRequest {
     var caller = requireNonNull(principal);
     var session =
         caller.credentialId().startsWith(Principal.PASSWORD_ID_PREFIX)
-                || (context != null
-                    && caller.credentialId().startsWith(Principal.EXTERNAL_NAME_PREFIX))
+                || (context != null && Principal.isExternal(caller.credentialId()))
             ? SessionCredentials.read(http())
             : null;
     return new Creator(

@@ -72,7 +72,7 @@ final class MinioConfigCalls {
           case "region", "site" -> "Set the region in KINTSUGI_S3_REGION.";
           case "api" -> "For cors_allow_origin, set KINTSUGI_S3_CORS_ORIGINS. Leave out the rest.";
           case "identity_openid" -> "Set KINTSUGI_OIDC_ISSUER and the other OIDC variables.";
-          case "identity_ldap" -> "Use an OpenID provider, with KINTSUGI_OIDC_ISSUER.";
+          case "identity_ldap" -> "Set KINTSUGI_LDAP_URL and the other LDAP variables.";
           case "storage_class" -> "Use kintsugi buckets set BUCKET --layout K+M.";
           case "scanner", "heal" -> "Use kintsugi scan and kintsugi heal.";
           case "audit_webhook", "audit_kafka" -> "Read the audit log with kintsugi system audit.";

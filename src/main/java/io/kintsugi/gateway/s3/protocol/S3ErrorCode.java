@@ -208,7 +208,10 @@ public enum S3ErrorCode {
   // Only the Security Token Service returns these.
   EXPIRED_IDENTITY_TOKEN(400, "ExpiredTokenException", "The identity token has expired."),
   IDP_COMMUNICATION_ERROR(400, "IDPCommunicationError", "The provider cannot be reached."),
-  INVALID_ACTION(400, "InvalidAction", "Action must be AssumeRole or AssumeRoleWithWebIdentity."),
+  INVALID_ACTION(
+      400,
+      "InvalidAction",
+      "Action must be AssumeRole, AssumeRoleWithWebIdentity or AssumeRoleWithLDAPIdentity."),
   INVALID_IDENTITY_TOKEN(400, "InvalidIdentityToken", "The identity token is not valid."),
   MALFORMED_POLICY_DOCUMENT(400, "MalformedPolicyDocument", "The session policy is not valid."),
   MISSING_ACTION(400, "MissingAction", "A POST to / needs the parameter Action."),

@@ -4,6 +4,8 @@ import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.authorization.RefusedCredential;
 import io.kintsugi.common.checksum.Digests;
+import io.kintsugi.contract.access.LdapContract;
+import io.kintsugi.contract.access.LdapContract.LdapLogin;
 import io.kintsugi.contract.access.LoginContract;
 import io.kintsugi.contract.access.LoginContract.IdentityToken;
 import io.kintsugi.contract.access.LoginContract.TemporaryKeyScope;
@@ -23,6 +25,7 @@ import io.kintsugi.gateway.s3.protocol.XmlWriter;
 import io.kintsugi.gateway.web.TenantScheduler.Lane;
 import io.kintsugi.gateway.web.auth.AuditRecorder;
 import io.kintsugi.gateway.web.auth.FailedLoginThrottle;
+import io.kintsugi.gateway.web.auth.TemporaryKeyIssuer;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -36,7 +39,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Handles AssumeRole and AssumeRoleWithWebIdentity: form posts to the root of the S3 port.
+/// Handles AssumeRole and its forms for a web or LDAP identity: posts to the root of the S3 port.
 public final class StsHandler {
   private static final String NAMESPACE = "https://sts.amazonaws.com/doc/2011-06-15/";
   private static final int MAX_BODY_BYTES = 32 * 1024;
@@ -47,13 +50,13 @@ public final class StsHandler {
   private final RuntimeEnvironment env;
   private final S3Authenticator authenticator;
   private final FailedLoginThrottle throttle;
-  private final AuditRecorder audit;
+  private final TemporaryKeyIssuer issuer;
 
   public StsHandler(RuntimeEnvironment env, S3Authenticator authenticator) {
     this.env = env;
     this.authenticator = authenticator;
     throttle = new FailedLoginThrottle(env);
-    audit = new AuditRecorder(env, "s3");
+    issuer = new TemporaryKeyIssuer(env.bus(), new AuditRecorder(env, "s3"));
   }
 
   public static boolean accepts(S3RequestHead head, @Nullable String hostBucket) {
@@ -69,6 +72,9 @@ public final class StsHandler {
           params.addAll(S3RequestHead.parseQuery(body.toString(StandardCharsets.ISO_8859_1)));
           var request = StsRequest.parse(params);
           exchange.setOperationName("AssumeRole");
+          if (request.ldap() != null) {
+            return assumeRoleWithLdapIdentity(exchange, request.ldap(), request);
+          }
           var token = request.identityToken();
           return token == null
               ? assumeRole(exchange, head, body, request)
@@ -118,6 +124,37 @@ public final class StsHandler {
         .map(result -> respond(exchange, result));
   }
 
+  private Future<Void> assumeRoleWithLdapIdentity(
+      S3Exchange exchange, StsRequest.LdapCredentials ldap, StsRequest request) {
+    var client = exchange.loginAttempt().client().network();
+    return env.bus()
+        .request(
+            LdapContract.VERIFY_LDAP_LOGIN,
+            new LdapLogin(client, ldap.name(), ldap.password().reveal()))
+        .recover(cause -> refusePassword(exchange, KintsugiException.from(cause)))
+        .compose(identity ->
+            issue(
+                exchange,
+                request,
+                new TemporaryKeyScope(
+                    identity.user(), null, identity, request.policy(), expiryOf(request))))
+        .map(result -> respond(exchange, result));
+  }
+
+  private <T> Future<T> refusePassword(S3Exchange exchange, KintsugiException failure) {
+    if (!failure.is(FailureCode.AUTH_ERROR)) {
+      return refuseIdentity(exchange, failure);
+    }
+    var user = failure.detail(LoginContract.KNOWN_USER);
+    return throttle
+        .onFailure(
+            exchange.loginAttempt(),
+            user == null ? LoginFailure.UNKNOWN : LoginFailure.WRONG_PASSWORD,
+            user == null ? Principal.ANONYMOUS : new Principal(user, "", List.of(), Map.of(), null),
+            null)
+        .transform(_ -> Future.failedFuture(S3GatewayException.accessDenied(failure.text())));
+  }
+
   private <T> Future<T> refuseIdentity(S3Exchange exchange, KintsugiException failure) {
     if (failure.is(FailureReason.PROVIDER)) {
       var code =
@@ -151,26 +188,11 @@ public final class StsHandler {
   private Future<XmlWriter> issue(
       S3Exchange exchange, StsRequest request, TemporaryKeyScope scope) {
     var user = scope.user();
-    var parent = scope.parent();
     var turns = exchange.turns();
     turns.assign(user, Lane.METADATA);
     return turns
         .acquire()
-        .compose(_ -> env.bus().request(LoginContract.ISSUE_TEMPORARY_KEY, scope))
-        .compose(key ->
-            audit
-                .recordEvent(
-                    new Principal(
-                        user,
-                        parent == null ? user : parent.accessKey(),
-                        List.of(),
-                        Map.of(),
-                        null),
-                    exchange.loginAttempt().client(),
-                    parent == null ? "assumeRoleWithWebIdentity" : "assumeRole",
-                    "access_key=%s expires_at=%s".formatted(key.accessKey(), scope.expires()),
-                    AuditRecorder.OK)
-                .map(key))
+        .compose(_ -> issuer.issue(scope, exchange.loginAttempt().client()))
         .map(key ->
             XmlWriter.document(request.action() + "Response", NAMESPACE)
                 .open(request.action() + "Result")

@@ -3,7 +3,9 @@ package io.kintsugi.gateway.s3.sts;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.common.authorization.BucketPolicyParser;
+import io.kintsugi.contract.access.LoginContract.ExternalIdentity;
 import io.kintsugi.core.Pure;
+import io.kintsugi.core.Secret;
 import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.S3RequestHead;
@@ -19,24 +21,26 @@ import org.jspecify.annotations.Nullable;
 /// There are no roles, so `RoleArn` is ignored: a temporary key has the rights of its caller.
 ///
 /// @param policy the session policy, or null
-/// @param identityToken null for AssumeRole
+/// @param identityToken null except for AssumeRoleWithWebIdentity
+/// @param ldap null except for AssumeRoleWithLDAPIdentity
 @Pure
 record StsRequest(
     String action,
     Duration duration,
     String sessionName,
     @Nullable String policy,
-    @Nullable String identityToken) {
+    @Nullable String identityToken,
+    @Nullable LdapCredentials ldap) {
+  record LdapCredentials(String name, Secret password) {}
+
   static final int MAX_POLICY_BYTES = 2_048;
 
   private static final String ASSUME_ROLE = "AssumeRole";
   private static final String WITH_WEB_IDENTITY = "AssumeRoleWithWebIdentity";
+  private static final String WITH_LDAP_IDENTITY = "AssumeRoleWithLDAPIdentity";
   private static final Duration DEFAULT_DURATION = Duration.ofHours(1);
   private static final Duration MIN_DURATION = Duration.ofMinutes(15);
   private static final Duration MAX_DURATION = Duration.ofDays(365);
-
-  /// The provider cannot revoke a key, so a longer request is shortened to this.
-  private static final Duration MAX_WEB_IDENTITY_DURATION = Duration.ofHours(12);
 
   /// A JSON string, or white space outside of one.
   private static final Pattern STRING_OR_SPACE =
@@ -62,22 +66,31 @@ record StsRequest(
     if (action == null) {
       throw S3GatewayException.of(S3ErrorCode.MISSING_ACTION);
     }
-    if (!action.equals(ASSUME_ROLE) && !action.equals(WITH_WEB_IDENTITY)) {
+    if (!List.of(ASSUME_ROLE, WITH_WEB_IDENTITY, WITH_LDAP_IDENTITY).contains(action)) {
       throw S3GatewayException.of(S3ErrorCode.INVALID_ACTION);
     }
     var duration = parseDuration(values.get("DurationSeconds"));
     var sessionName = values.getOrDefault("RoleSessionName", "session");
     var policy = parsePolicy(values.get("Policy"));
     if (action.equals(ASSUME_ROLE)) {
-      return new StsRequest(action, duration, sessionName, policy, null);
+      return new StsRequest(action, duration, sessionName, policy, null, null);
+    }
+    var limited = Collections.min(List.of(duration, ExternalIdentity.MAX_KEY_LIFETIME));
+    if (action.equals(WITH_LDAP_IDENTITY)) {
+      var name = values.getOrDefault("LDAPUsername", "");
+      var password = values.getOrDefault("LDAPPassword", "");
+      if (name.isEmpty() || password.isEmpty()) {
+        throw invalid("LDAPUsername and LDAPPassword are required.");
+      }
+      var ldap = new LdapCredentials(name, new Secret(password));
+      return new StsRequest(action, limited, sessionName, policy, null, ldap);
     }
     // A token that is read from a file may end with a line break.
     var token = values.getOrDefault("WebIdentityToken", "").strip();
     if (token.isEmpty()) {
       throw invalid("WebIdentityToken is required.");
     }
-    var limited = Collections.min(List.of(duration, MAX_WEB_IDENTITY_DURATION));
-    return new StsRequest(action, limited, sessionName, policy, token);
+    return new StsRequest(action, limited, sessionName, policy, token, null);
   }
 
   private static Duration parseDuration(@Nullable String text) {

@@ -218,7 +218,7 @@ public final class TokenAuthenticator {
   /// link to no object, so it gives nothing by itself, and ends with the caller's credential.
   public Future<String> delegate(HttpServerRequest request, Principal caller, String bucket) {
     // An identity provider does not report that it has disabled someone.
-    boolean external = caller.user().startsWith(Principal.EXTERNAL_NAME_PREFIX);
+    boolean external = Principal.isExternal(caller.user());
     var expires = env.clock().instant().plus(external ? Duration.ofHours(12) : Duration.ofDays(30));
     return issueShareLink(
             request, caller, new SharedObject(bucket, "", null, "none", null, expires))

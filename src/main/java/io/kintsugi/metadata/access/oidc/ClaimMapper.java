@@ -70,7 +70,7 @@ final class ClaimMapper {
     if (escaped.length() > MAX_NAME_CHARS) {
       throw IdentityTokenVerifier.invalid("its claim " + claim + " is too long");
     }
-    return Principal.EXTERNAL_NAME_PREFIX + escaped;
+    return Principal.OIDC_NAME_PREFIX + escaped;
   }
 
   /// Anyone who can name a group at the provider must not get the local group of that name.

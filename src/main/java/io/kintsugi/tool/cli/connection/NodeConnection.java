@@ -38,8 +38,11 @@ public record NodeConnection(URI url, @Nullable Secret token, @Nullable Path caF
 
   /// Returns whether the token would leave this host unencrypted.
   public boolean exposesToken() {
-    return token != null
-        && url.getScheme().equals("http")
+    return token != null && leavesHostUnencrypted();
+  }
+
+  public boolean leavesHostUnencrypted() {
+    return url.getScheme().equals("http")
         && !url.getHost().matches("localhost|127(\\.\\d+){3}|\\[::1]");
   }
 }

@@ -16,7 +16,7 @@ const FILTERS = [
 ];
 
 /** Turns an operation id such as `createS3Key` into `Create S3 key`. */
-const actionLabel = (action) => format.words(action.replace('S3', '-S3-')).trim().replace(/\bs3\b/, 'S3').replace(/\b(acl|cors|iam|oidc)\b/, (word) => word.toUpperCase());
+const actionLabel = (action) => format.words(action.replace(/S3|LDAP/, '-$&-')).trim().replace(/\bs3\b/, 'S3').replace(/\b(acl|cors|iam|ldap|oidc)\b/, (word) => word.toUpperCase());
 
 /** A target is a request path, followed by `name=value` fields of the response. */
 function subjectOf({ target, protocol }) {

@@ -99,8 +99,11 @@ export function SessionExpiredDialog({ user }) {
     </dialog>`;
 }
 
-/** The identity provider keeps the passwords of its users. */
-export const canHavePassword = (user) => user.signed_in && !user.user.startsWith('oidc:');
+/** The identity provider and the LDAP directory keep the passwords of their users. */
+export const canHavePassword = (user) => user.signed_in && !/^(oidc|ldap):/.test(user.user);
+
+/** A person from LDAP is known by an id, and has their account name in the credential. */
+export const signInName = ({ user, credential }) => (user.startsWith('ldap:') ? decodeURIComponent(credential) : user);
 
 /** @param reset true to set the password as an administrator, without giving the current one */
 export function PasswordDialog({ user, reset }) {

@@ -14,6 +14,7 @@ import { grantsOf, grantsPolicy, ownPolicyName } from '../access/policy-template
 import { AccessPolicies, PolicyDialog, policyOptions } from './access-policies.js';
 import { toLimit } from './bucket-general.js';
 import { GroupDialog, Groups } from './groups.js';
+import { LdapTestDialog } from './ldap-test.js';
 
 const MIN_PASSWORD_LENGTH = 12;
 
@@ -239,7 +240,8 @@ function describeOrigin({ name, declared }) {
 }
 
 function Users({ directory }) {
-  const provider = useResource('/api/v1/login', [], 0).data?.provider;
+  const methods = useResource('/api/v1/login', [], 0).data;
+  const provider = [methods?.provider, methods?.ldap && 'LDAP'].filter(Boolean).join(' or ');
   const lists = [useLongList('/api/v1/keys', 'keys'), useLongList('/api/v1/tokens', 'tokens')];
   const rowsOf = ({ data }) => data?.keys ?? data?.tokens ?? [];
   const owned = Map.groupBy(lists.flatMap(rowsOf), (credential) => credential.user);
@@ -298,8 +300,10 @@ export function UsersPage({ query }) {
   const tab = TABS.find(({ name }) => name === query.get('tab')) ?? TABS[0];
   const link = ({ name }) => `#/users?tab=${name}`;
   const [createLabel, createDialog] = tab.create;
+  const hasLdap = useResource('/api/v1/login', [], 0).data?.ldap;
   return html`
     <${PageHeader} title="Users" subtitle="Who may sign in, and what people and applications may do">
+      ${hasLdap && html`<${DialogButton} style="btn-default" dialog=${html`<${LdapTestDialog} />`}>Test LDAP<//>`}
       ${directory.data && html`
         <${DialogButton} style="btn-primary" dialog=${html`<${createDialog} directory=${directory.data} />`}>
           <${Icon} name="plus-lg" /> ${createLabel}

@@ -36,6 +36,7 @@ class StsRequestTest {
     "Action=AssumeRole&Policy=&Policy=x, ValidationError",
     "Action=AssumeRole&Policy={, MalformedPolicyDocument",
     "Action=AssumeRole&Policy=+, MalformedPolicyDocument",
+    "Action=AssumeRoleWithLDAPIdentity&LDAPUsername=ann&LDAPPassword=, ValidationError",
     "Action=AssumeRoleWithWebIdentity, ValidationError"
   })
   void refusesWithTheCodeOfAws(String form, String code) {
@@ -45,13 +46,15 @@ class StsRequestTest {
   }
 
   @Test
-  void onlyAWebIdentityIsLimitedToTwelveHours() {
+  void onlyAnExternalIdentityIsLimitedToTwelveHours() {
     assertThat(parse("Action=AssumeRole").duration()).hasHours(1);
     assertThat(parse("Action=AssumeRole&DurationSeconds=604800").duration()).hasDays(7);
     assertThat(
             parse("Action=AssumeRoleWithWebIdentity&WebIdentityToken=t&DurationSeconds=604800")
                 .duration())
         .hasHours(12);
+    var ldap = "Action=AssumeRoleWithLDAPIdentity&LDAPUsername=a&LDAPPassword=b";
+    assertThat(parse(ldap + "&DurationSeconds=604800").duration()).hasHours(12);
   }
 
   @Test

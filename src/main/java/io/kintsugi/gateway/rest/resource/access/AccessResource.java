@@ -324,7 +324,10 @@ public final class AccessResource {
     var caller = requireNonNull(request.principal());
     AccessPolicy.requireConfirmed(caller);
     if (!caller.credentialId().startsWith(Principal.PASSWORD_ID_PREFIX)) {
-      throw KintsugiException.forbidden("Sign in with a password to manage your own keys.");
+      throw KintsugiException.forbidden(
+          Principal.isExternal(caller.user())
+              ? "People from a directory or identity provider get only temporary keys."
+              : "Sign in with a password to manage your own keys.");
     }
     return caller.user();
   }

@@ -1,12 +1,16 @@
 package io.kintsugi.gateway.rest.resource.access;
 
 import static java.util.Objects.requireNonNull;
+import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.authorization.RefusedCredential;
 import io.kintsugi.contract.access.AccessContract.ListObtained;
 import io.kintsugi.contract.access.AccessSyntax;
+import io.kintsugi.contract.access.LdapContract;
+import io.kintsugi.contract.access.LdapContract.LdapLogin;
 import io.kintsugi.contract.access.LoginContract;
 import io.kintsugi.contract.access.LoginContract.ChangePassword;
+import io.kintsugi.contract.access.LoginContract.ExternalIdentity;
 import io.kintsugi.contract.access.LoginContract.FinishOidcLogin;
 import io.kintsugi.contract.access.LoginContract.GetLoginMethods;
 import io.kintsugi.contract.access.LoginContract.GetPasswordStatus;
@@ -15,10 +19,12 @@ import io.kintsugi.contract.access.LoginContract.PasswordStatus;
 import io.kintsugi.contract.access.LoginContract.SetPassword;
 import io.kintsugi.contract.access.LoginContract.SignedIn;
 import io.kintsugi.contract.access.LoginContract.StartOidcLogin;
+import io.kintsugi.contract.access.LoginContract.TemporaryKeyScope;
 import io.kintsugi.contract.access.LoginFailure;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.gateway.rest.json.JsonFieldReader;
 import io.kintsugi.gateway.rest.json.ResponseEnvelope;
 import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
@@ -30,8 +36,11 @@ import io.kintsugi.gateway.web.auth.FailedLoginThrottle.Attempt;
 import io.kintsugi.gateway.web.auth.SameOriginPolicy;
 import io.kintsugi.gateway.web.auth.SessionCredentials;
 import io.kintsugi.gateway.web.auth.SessionCredentials.SessionKey;
+import io.kintsugi.gateway.web.auth.TemporaryKeyIssuer;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -41,6 +50,7 @@ import org.jspecify.annotations.Nullable;
 public final class LoginResource {
   private static final String PATH = "/api/v1/login";
   private static final String USER_PASSWORD = "/api/v1/users/{name}/password";
+  private static final Duration MIN_KEY_LIFETIME = Duration.ofMinutes(15);
 
   private final RuntimeEnvironment env;
   private final TrustedProxies proxies;
@@ -61,6 +71,7 @@ public final class LoginResource {
         RestRoute.get(PATH, _ -> getMethods()),
         RestRoute.post(PATH + "/password", this::signInWithPassword),
         RestRoute.put(PATH + "/password", this::changePassword),
+        RestRoute.post(PATH + "/ldap/key", this::getKeyWithLdap),
         RestRoute.post(PATH + "/oidc", this::startOidcLogin),
         RestRoute.post(PATH + "/oidc/callback", this::finishOidcLogin),
         RestRoute.get(USER_PASSWORD, this::getPassword),
@@ -73,12 +84,16 @@ public final class LoginResource {
   private Future<RestResponse> getMethods() {
     return env.bus()
         .request(LoginContract.GET_LOGIN_METHODS, new GetLoginMethods())
-        .map(methods -> RestResponse.data(JsonObject.of("provider", methods.providerName())));
+        .map(methods ->
+            RestResponse.data(
+                JsonObject.of("provider", methods.providerName(), "ldap", methods.ldap())));
   }
 
   private Future<RestResponse> signInWithPassword(RestRequest request) {
     var key = SessionKey.generate();
-    var login = readLogin(request, key.sessionId());
+    var login =
+        readLogin(
+            request, key.sessionId(), request.body(body -> body.requiredText("user").strip()));
     var signedIn = env.bus().request(LoginContract.SIGN_IN_WITH_PASSWORD, login);
     return open(request, key, "signInWithPassword", signedIn);
   }
@@ -88,7 +103,7 @@ public final class LoginResource {
   private Future<RestResponse> changePassword(RestRequest request) {
     var caller = request.principal();
     var session = caller == null ? null : SessionCredentials.read(request.http());
-    var login = readLogin(request, session == null ? "" : session.sessionId());
+    var login = readLogin(request, session == null ? "" : session.sessionId(), null);
     var change = new ChangePassword(login, request.body(body -> body.requiredText("new_password")));
     var http = request.http();
     return env.bus()
@@ -112,14 +127,54 @@ public final class LoginResource {
         });
   }
 
-  private PasswordLogin readLogin(RestRequest request, String sessionId) {
+  private PasswordLogin readLogin(
+      RestRequest request, String sessionId, @Nullable String typedName) {
     SameOriginPolicy.require(request.http());
     return request.body(body ->
         new PasswordLogin(
             sessionId,
             proxies.clientOf(request.http()).network(),
             AccessSyntax.toUserName(body.requiredText("user").strip()),
-            body.requiredText("password")));
+            body.requiredText("password"),
+            typedName));
+  }
+
+  /// AssumeRoleWithLDAPIdentity for the command line, which knows only this port.
+  private Future<RestResponse> getKeyWithLdap(RestRequest request) {
+    SameOriginPolicy.require(request.http());
+    var client = proxies.clientOf(request.http());
+    var login =
+        request.body(body ->
+            new LdapLogin(
+                client.network(), body.requiredText("user"), body.requiredText("password")));
+    long lifetimeMillis = request.body(LoginResource::readKeyLifetimeMillis);
+    return env.bus()
+        .request(LdapContract.VERIFY_LDAP_LOGIN, login)
+        .recover(cause -> refuse(request, KintsugiException.from(cause)))
+        .compose(identity -> {
+          var expires =
+              env.clock().instant().plusMillis(lifetimeMillis).truncatedTo(ChronoUnit.SECONDS);
+          var scope = new TemporaryKeyScope(identity.user(), null, identity, null, expires);
+          return new TemporaryKeyIssuer(env.bus(), audit)
+              .issue(scope, client)
+              .map(key ->
+                  RestResponse.data(
+                      JsonObject.of(
+                          "user", identity.user(),
+                          "access_key", key.accessKey(),
+                          "secret_key", key.secretKey(),
+                          "session_token", key.sessionToken(),
+                          "expires_at", ResponseEnvelope.timeOrNull(expires))));
+        });
+  }
+
+  private static long readKeyLifetimeMillis(JsonFieldReader body) {
+    long maxMillis = ExternalIdentity.MAX_KEY_LIFETIME.toMillis();
+    long millis = requireNonNullElse(body.durationMillis("expires_in"), maxMillis);
+    if (millis < MIN_KEY_LIFETIME.toMillis() || millis > maxMillis) {
+      body.reject("expires_in", "must be between 15min and 12h");
+    }
+    return millis;
   }
 
   /// The provider sends the browser back to the dashboard at the address under which it was opened.
@@ -170,7 +225,7 @@ public final class LoginResource {
   }
 
   /// A failure gets no audit entry of its own, because anybody can cause one.
-  private Future<SignedIn> refuse(RestRequest request, KintsugiException failure) {
+  private <T> Future<T> refuse(RestRequest request, KintsugiException failure) {
     var attempt = new Attempt("rest", proxies.clientOf(request.http()), request.http().bytesRead());
     var user = failure.detail(LoginContract.KNOWN_USER);
     var reason =

@@ -101,7 +101,7 @@ public final class ShareLinkResource {
           return millis;
         });
     var creator = requireNonNull(request.principal());
-    if (creator.user().startsWith(Principal.EXTERNAL_NAME_PREFIX)) {
+    if (Principal.isExternal(creator.user())) {
       lifetimeMillis = Math.min(lifetimeMillis, MAX_EXTERNAL_LIFETIME.toMillis());
     }
     var requested = env.clock().instant().plusMillis(lifetimeMillis);

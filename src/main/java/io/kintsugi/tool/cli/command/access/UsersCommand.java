@@ -18,7 +18,12 @@ import picocli.CommandLine.Parameters;
 /// `kintsugi users`: lists, creates and removes the owners of tokens and S3 keys.
 @Command(
     name = "users",
-    subcommands = {GroupsCommand.class, AccessPoliciesCommand.class, PasswordsCommand.class},
+    subcommands = {
+      GroupsCommand.class,
+      AccessPoliciesCommand.class,
+      PasswordsCommand.class,
+      LdapCommand.class
+    },
     description = "Manages users and their groups, policies and passwords.")
 public final class UsersCommand extends CollectionCommand {
   public UsersCommand() {
