@@ -101,6 +101,10 @@ paths:
             enum:
               [RoundRobin, SizeBased, LeastLoaded, CostAware, LatencyAware, Replicated,
                ConsistentHash]
+        - name: storage_class
+          in: query
+          description: Only the origins of this class; by default those of all
+          schema: {type: string}
         - name: key
           in: query
           description: Hash key for ConsistentHash

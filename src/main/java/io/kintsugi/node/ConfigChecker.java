@@ -4,6 +4,7 @@ import io.kintsugi.common.authorization.CannedPolicies;
 import io.kintsugi.common.config.CheckFinding;
 import io.kintsugi.common.config.ClusterCertificates;
 import io.kintsugi.common.config.ClusterConfig;
+import io.kintsugi.common.config.DeclaredClass;
 import io.kintsugi.common.config.DeclaredSetup;
 import io.kintsugi.common.config.NodeConfig;
 import io.kintsugi.common.config.SettingsOverrides;
@@ -63,6 +64,7 @@ public final class ConfigChecker {
     StoreGuard.requireCurrentFormat(config, /* everyDisk= */ true);
     requireValidSettings(config);
     requireBuiltInPoliciesAtFirstStart(config);
+    requireDeclaredClassesAtFirstStart(config);
     checkFiles(config).forEach(out::println);
     var findings = offline ? List.<CheckFinding>of() : checkRemote(config);
     findings.forEach(out::println);
@@ -122,6 +124,32 @@ public final class ConfigChecker {
         throw new StartupException(
             "User %s has the policies %s, but a new store has only %s"
                 .formatted(user.name(), user.policies(), builtIn));
+      }
+    }
+  }
+
+  /// A new single node has no other origins and storage classes that a declaration could name.
+  private static void requireDeclaredClassesAtFirstStart(NodeConfig config) {
+    if (config.postgresUri() != null || DataDirectoryLock.hasBeenUsed(config.dataDir())) {
+      return;
+    }
+    var classes = DeclaredClass.toClasses(config.setup().storageClasses());
+    var ids = config.shardOrigins().stream().map(origin -> origin.id()).toList();
+    var named = new ArrayList<>(config.setup().bucketClasses().values());
+    for (var declared : classes.defined()) {
+      if (!ids.isEmpty() && !ids.containsAll(declared.origins())) {
+        throw new StartupException(
+            "Storage class %s has the origins %s, but a new store has only %s"
+                .formatted(declared.name(), declared.origins(), ids));
+      }
+      if (declared.overflow() != null) {
+        named.add(declared.overflow().storageClass());
+      }
+    }
+    for (var name : named) {
+      if (classes.resolve(name) == null) {
+        throw new StartupException(
+            "Storage class %s is named, but not declared in [[storage_classes]]".formatted(name));
       }
     }
   }
@@ -226,6 +254,10 @@ public final class ConfigChecker {
               .formatted(
                   setup.buckets().stream().map(DeclaredSetup.DeclaredBucket::name).toList(),
                   setup.users().stream().map(DeclaredUser::name).toList()));
+    }
+    if (!setup.storageClasses().isEmpty()) {
+      lines.add(
+          "storage classes: " + setup.storageClasses().stream().map(DeclaredClass::name).toList());
     }
     var origins = config.shardOrigins();
     for (var origin : origins) {

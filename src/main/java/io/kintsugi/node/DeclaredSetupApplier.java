@@ -16,6 +16,7 @@ import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -37,8 +38,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/// Creates the buckets, users and keys that the configuration declares, and revokes the users and
-/// keys that have left it, at each start and reload.
+/// Creates the storage classes, buckets, users and keys that the configuration declares, and
+/// revokes the users and keys that have left it, at each start and reload.
 ///
 /// Every step can be repeated, so a crash or another node that does the same does no harm. A fenced
 /// catalog or an absent database must not stop the node, whose API an operator needs to end that.
@@ -51,11 +52,12 @@ final class DeclaredSetupApplier {
   private static final String FAILURE_PREFIX = "Cannot apply the declared set-up: ";
 
   /// The failures that a declaration causes, as opposed to the state of the store.
-  private static final Set<FailureCode> REFUSALS =
+  static final Set<FailureCode> REFUSALS =
       Set.of(FailureCode.INVALID_REQUEST, FailureCode.NOT_FOUND, FailureCode.CONFLICT);
 
   private final RuntimeEnvironment env;
   private final boolean clustered;
+  private final AcceptedRisks accepted;
   private final Consumer<@Nullable String> reportProblem;
   private volatile String lastProblem = "";
   private volatile @Nullable DeclaredSetup applied;
@@ -64,13 +66,18 @@ final class DeclaredSetupApplier {
   /// One set-up, which is tried until it succeeds or a reload replaces it.
   ///
   /// @param silent whether there is nothing to apply, unless a rebuild brings back declared users
-  private record Job(DeclaredSetup setup, Promise<Void> mayProceed, boolean silent) {}
+  private record Job(
+      DeclaredSetup setup, Promise<Void> mayProceed, boolean silent, boolean starting) {}
 
   /// @param reportProblem receives why the set-up is not applied yet, and null once it is
   DeclaredSetupApplier(
-      RuntimeEnvironment env, boolean clustered, Consumer<@Nullable String> reportProblem) {
+      RuntimeEnvironment env,
+      boolean clustered,
+      AcceptedRisks accepted,
+      Consumer<@Nullable String> reportProblem) {
     this.env = env;
     this.clustered = clustered;
+    this.accepted = accepted;
     this.reportProblem = reportProblem;
   }
 
@@ -99,7 +106,7 @@ final class DeclaredSetupApplier {
   }
 
   private Future<Void> run(DeclaredSetup setup, boolean silent) {
-    var job = new Job(setup, Promise.promise(), silent);
+    var job = new Job(setup, Promise.promise(), silent, latest == null);
     latest = job;
     if (silent) {
       job.mayProceed().complete();
@@ -119,7 +126,7 @@ final class DeclaredSetupApplier {
             CatalogJournalContract.GET_JOURNAL_STATE, new CatalogJournalContract.GetJournalState())
         .compose(state -> {
           if (state.fence().isUnfenced()) {
-            return SequentialFutures.forEach(job.setup().buckets(), this::applyBucket)
+            return applyStorage(job)
                 .compose(
                     _ -> job.equals(latest) ? applyUsers(job.setup()) : Future.succeededFuture());
           }
@@ -138,6 +145,23 @@ final class DeclaredSetupApplier {
           job.mayProceed().tryComplete();
         })
         .onFailure(cause -> onFailure(job, KintsugiException.from(cause), retries));
+  }
+
+  private Future<Void> applyStorage(Job job) {
+    var setup = job.setup();
+    var classes = new DeclaredClassApplier(env, clustered, accepted, job.starting());
+    return classes
+        .applyClasses(setup.storageClasses())
+        .compose(_ ->
+            SequentialFutures.forEach(
+                setup.buckets(),
+                bucket -> {
+                  var storageClass = setup.bucketClasses().get(bucket.name());
+                  return storageClass == null
+                      ? applyBucket(bucket)
+                      : applyBucket(bucket)
+                          .compose(_ -> classes.applyBucketClass(bucket.name(), storageClass));
+                }));
   }
 
   private void onFailure(Job job, KintsugiException failure, int retries) {

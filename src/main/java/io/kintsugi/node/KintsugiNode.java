@@ -286,7 +286,8 @@ public final class KintsugiNode {
     } else if (name.equals("access") && deployer.isRunning(name) && !factory.offline()) {
       var env = VertxEnvironment.of(vertx, factory.process());
       var applier =
-          new DeclaredSetupApplier(env, config.cluster() != null, reporter::recordSetupProblem);
+          new DeclaredSetupApplier(
+              env, config.cluster() != null, config.acceptedRisks(), reporter::recordSetupProblem);
       setupApplier = applier;
       StartupPrerequisites.runUnlessCancelled(
           () -> applier.start(config.setup()).await(), cancelled);

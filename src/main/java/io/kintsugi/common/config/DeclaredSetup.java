@@ -25,13 +25,19 @@ import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// The buckets, users and keys that the configuration file and the environment declare.
+/// The storage classes, buckets, users and keys that the configuration file and the environment
+/// declare.
 ///
 /// An error names the declaration, but repeats no value that could be a misplaced secret.
 ///
 /// @param secretFiles those that the configuration file names
+/// @param bucketClasses the storage class of each bucket that names one
 public record DeclaredSetup(
-    List<DeclaredBucket> buckets, List<DeclaredUser> users, List<Path> secretFiles) {
+    List<DeclaredBucket> buckets,
+    List<DeclaredUser> users,
+    List<Path> secretFiles,
+    List<DeclaredClass> storageClasses,
+    Map<String, String> bucketClasses) {
   /// A bucket that must exist.
   ///
   /// @param versioning whether to enable it, unless it has been configured before
@@ -83,10 +89,12 @@ public record DeclaredSetup(
     buckets = List.copyOf(buckets);
     users = List.copyOf(users);
     secretFiles = List.copyOf(secretFiles);
+    storageClasses = List.copyOf(storageClasses);
+    bucketClasses = Map.copyOf(bucketClasses);
   }
 
   public boolean isEmpty() {
-    return buckets.isEmpty() && users.isEmpty();
+    return buckets.isEmpty() && users.isEmpty() && storageClasses.isEmpty();
   }
 
   /// Throws [StartupException] for an invalid declaration.
@@ -115,7 +123,23 @@ public record DeclaredSetup(
     }
     requireNonNullElse(file.users(), List.<TomlConfig.UserTable>of()).forEach(builder::addUser);
     labelsOf(env).forEach(label -> builder.addUser(env, label));
-    return builder.build();
+    return builder.build(
+        DeclaredClass.resolve(requireNonNullElse(file.storageClasses(), List.of())),
+        readBucketClasses(file));
+  }
+
+  private static Map<String, String> readBucketClasses(TomlConfig file) {
+    var classes = new HashMap<String, String>();
+    for (var table : requireNonNullElse(file.buckets(), List.<TomlConfig.BucketTable>of())) {
+      if (table.name() != null && table.storageClass() != null) {
+        var other = classes.put(table.name(), table.storageClass());
+        require(
+            other == null || other.equalsIgnoreCase(table.storageClass()),
+            "[[buckets]] " + table.name(),
+            "has two storage classes");
+      }
+    }
+    return classes;
   }
 
   static long parseSoftDelete(String setting, @Nullable String text) {
@@ -277,12 +301,13 @@ public record DeclaredSetup(
       keys.computeIfAbsent(user, _ -> new ArrayList<>()).add(new DeclaredKey(id, secret, grants));
     }
 
-    DeclaredSetup build() {
+    DeclaredSetup build(List<DeclaredClass> classes, Map<String, String> bucketClasses) {
       var users = new ArrayList<DeclaredUser>();
       policies.forEach((name, attached) ->
           users.add(
               new DeclaredUser(name, List.copyOf(attached), keys.getOrDefault(name, List.of()))));
-      return new DeclaredSetup(List.copyOf(buckets.values()), users, secretFiles);
+      return new DeclaredSetup(
+          List.copyOf(buckets.values()), users, secretFiles, classes, bucketClasses);
     }
   }
 }

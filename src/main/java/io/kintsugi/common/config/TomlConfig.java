@@ -38,6 +38,7 @@ record TomlConfig(
     LdapTable ldap,
     Postgres postgres,
     @Nullable List<BucketTable> buckets,
+    @Nullable List<StorageClassTable> storageClasses,
     @Nullable List<UserTable> users,
     Log log,
     Gc gc,
@@ -106,7 +107,19 @@ record TomlConfig(
   record Postgres(@Nullable String uriFile) {}
 
   record BucketTable(
-      @Nullable String name, @Nullable Boolean versioning, @Nullable String softDelete) {}
+      @Nullable String name,
+      @Nullable Boolean versioning,
+      @Nullable String softDelete,
+      @Nullable String storageClass) {}
+
+  record StorageClassTable(
+      @Nullable String name,
+      @Nullable List<String> origins,
+      @Nullable String layout,
+      @Nullable List<String> s3Names,
+      @Nullable String overflow,
+      @Nullable Integer overflowPercent,
+      @Nullable List<String> users) {}
 
   record UserTable(
       @Nullable String name, @Nullable List<String> policies, @Nullable List<KeyTable> keys) {}

@@ -4,9 +4,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.common.config.DeclaredSetup.DeclaredBucket;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.IdentityContract.DeclaredKey;
 import io.kintsugi.contract.access.IdentityContract.DeclaredUser;
+import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.model.shard.StorageClass;
+import io.kintsugi.contract.model.shard.StorageClass.Overflow;
+import io.kintsugi.contract.origin.StorageClassContract.ChangeClass;
+import io.kintsugi.contract.origin.StorageClassContract.ListEdit;
+import io.kintsugi.contract.risk.AcceptedRisks;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -60,6 +67,76 @@ class DeclaredSetupTest {
             new DeclaredUser("web-app", List.of("readonly", "writeonly"), keys));
     assertThat(setup.secretFiles()).containsExactly(secret);
     assertThat(setup.toString()).doesNotContain("hunter2");
+  }
+
+  @Test
+  void declaredClassChangesOnlyWhatItStates() throws IOException {
+    var setup =
+        resolve(
+            """
+            [[storage_classes]]
+            name = "Fast"
+            origins = ["a", "b"]
+            overflow = "glacier"
+            users = ["ann"]
+            [[buckets]]
+            name = "builds"
+            storage_class = "fast"
+            """,
+            Map.of());
+    assertThat(setup.bucketClasses()).isEqualTo(Map.of("builds", "fast"));
+    var declared = setup.storageClasses().getFirst();
+    var layout = new ErasureLayout(2, 1);
+    var cold = StorageClass.of("cold", List.of("d"), layout).withS3Names(List.of("GLACIER"));
+    var fast =
+        StorageClass.of("fast", List.of("a", "b", "c"), layout)
+            .withS3Names(List.of("STANDARD_IA"))
+            .withOverflow(new Overflow("cold", 50))
+            .withUsers(List.of("ann"));
+    assertThat(declared.findChange(new StorageClasses(List.of(cold, fast)), AcceptedRisks.NONE))
+        .isNull();
+
+    var edited = fast.withOrigins(List.of("b", "c")).withUsers(List.of("bob"));
+    assertThat(declared.findChange(new StorageClasses(List.of(cold, edited)), AcceptedRisks.NONE))
+        .isEqualTo(
+            new ChangeClass(
+                "fast",
+                ListEdit.adding(List.of("a")),
+                null,
+                ListEdit.NONE,
+                "glacier",
+                null,
+                new ListEdit(List.of("ann"), List.of("bob")),
+                AcceptedRisks.NONE));
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      quoteCharacter = '`',
+      textBlock =
+          """
+          origins = ["c"]                                       | cannot name a storage class
+          name = "x"                                            | needs at least one origin
+          name = "Glacier", origins = ["c"]                     | GLACIER is one of S3's names
+          name = "FAST", origins = ["c"]                        | declared twice
+          name = "x", origins = ["b"]                           | Origin b cannot be in both
+          name = "x", origins = ["/mnt/c"]                      | is not the id of an origin
+          name = "x", origins = ["c"], layout = "2+1"           | needs 3 origins, not 1
+          name = "x", origins = ["c"], layout = "wide"          | such as 6+2, not 'wide'
+          name = "x", origins = ["c"], overflow = "fast"        | cycle: fast -> x -> fast
+          name = "x", origins = ["c"], overflow_percent = 50    | needs an overflow
+          name = "x", origins = ["c"], s3_names = ["COLD"]      | not one of S3's names
+          name = "x", origins = ["c"], users = ["A B"]          | neither the name of a user
+          """)
+  void invalidClassIsRefusedWithTheReason(String keys, String reason) {
+    var toml =
+        "storage_classes = [{name = \"fast\", origins = [\"a\", \"b\"], overflow = \"x\"}, {"
+            + keys
+            + "}]";
+    assertThatThrownBy(() -> resolve(toml, Map.of()))
+        .isInstanceOf(StartupException.class)
+        .hasMessageContaining(reason);
   }
 
   @ParameterizedTest

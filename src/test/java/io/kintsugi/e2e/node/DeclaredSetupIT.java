@@ -16,6 +16,7 @@ import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -95,7 +96,20 @@ class DeclaredSetupIT {
 
   @Test
   void nodesThatStartTogetherApplyItOnceTheClusterIsFounded() throws Exception {
-    var flags = List.of("--origins=2", "--config=" + declare("photos", "readwrite", "hunter2-one"));
+    var config =
+        Files.writeString(
+            declare("photos", "readwrite", "hunter2-one"),
+            """
+            [[storage_classes]]
+            name = "fast"
+            origins = ["n1-disk-1", "n2-disk-1"]
+
+            [[buckets]]
+            name = "photos"
+            storage_class = "fast"
+            """,
+            StandardOpenOption.APPEND);
+    var flags = List.of("--origins=2", "--config=" + config);
     try (var cluster = new RunningCluster(temp).start(flags, "n1", "n2")) {
       for (var name : List.of("n1", "n2")) {
         var node = cluster.node(name);
@@ -105,8 +119,11 @@ class DeclaredSetupIT {
         try (var s3 = s3(node, "hunter2-one")) {
           assertThat(s3.client().getBucketVersioning(r -> r.bucket("photos")).statusAsString())
               .isEqualTo("Enabled");
+          s3.put("photos", name, CONTENT);
         }
       }
+      assertThat(cluster.query("SELECT DISTINCT origin_id FROM location"))
+          .containsExactlyInAnyOrder("n1-disk-1", "n2-disk-1");
       assertThat(cluster.query("SELECT id FROM access.credential WHERE user_name = 'app'"))
           .containsExactly("app");
     }

@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.catalog.bucket;
 
+import io.kintsugi.common.journal.StoredPolicyCodec;
 import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.catalog.CatalogStorageClassContract;
 import io.kintsugi.contract.catalog.CatalogStorageClassContract.PutStorageClass;
@@ -20,6 +21,7 @@ import io.kintsugi.metadata.catalog.dispatch.FenceMode;
 import io.kintsugi.metadata.catalog.object.StorageClassQuery;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
+import java.util.Locale;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -43,6 +45,8 @@ public final class StorageClassRepository {
        WHERE name IS NOT NULL AND settings ->> 'storage_class' = $1
       UNION ALL SELECT coalesce('a rule of bucket ' || nullif(split_part(name, '/', 2), ''), 'a global rule')
                        || ' moves data to it' FROM policy WHERE $1 = ANY(permitted_classes)
+      UNION ALL SELECT 'an open upload writes to it' FROM upload
+       WHERE state = 'open' AND attributes ->> 'storage-class' = $1
       UNION ALL SELECT 'it holds data' FROM segment WHERE live AND storage_class = $1
       LIMIT 1
       """;
@@ -88,7 +92,8 @@ public final class StorageClassRepository {
     return change(
             (tx, before) -> {
               requireVersion(before.find(wanted.name()), wanted);
-              return write(tx, saved);
+              return requireNamesOfRulesKept(tx, before.find(wanted.name()), wanted)
+                  .compose(_ -> write(tx, saved));
             })
         .map(saved);
   }
@@ -102,6 +107,40 @@ public final class StorageClassRepository {
                   wanted.name(),
                   wanted.version() == 0 ? "it exists already" : "it was changed meanwhile"));
     }
+  }
+
+  /// A transition whose S3 name stands for no class would move nothing. STANDARD always has one.
+  private static Future<?> requireNamesOfRulesKept(
+      SqlConnection tx, @Nullable StorageClass stored, StorageClass wanted) {
+    if (stored == null || wanted.s3Names().containsAll(stored.s3Names())) {
+      return Future.succeededFuture();
+    }
+    return Database.run(
+            tx, "SELECT name, json FROM policy WHERE $1 = ANY(permitted_classes)", wanted.name())
+        .map(rows -> {
+          for (var row : rows) {
+            var policy = StoredPolicyCodec.decodeRetentionPolicy(row.getString("json"));
+            var lost =
+                policy.rules().stream()
+                    .flatMap(rule -> rule.transitions().stream())
+                    .map(transition -> transition.storageClass().toUpperCase(Locale.ROOT))
+                    .filter(name -> !name.equals(StorageClass.STANDARD))
+                    .filter(
+                        name -> stored.s3Names().contains(name) && !wanted.s3Names().contains(name))
+                    .findFirst();
+            if (lost.isPresent()) {
+              var bucket = row.getString("name").replaceFirst("^retention/?", "");
+              throw KintsugiException.conflict(
+                  "Cannot take the S3 name %s from storage class %s: %s moves data to it"
+                      .formatted(
+                          lost.get(),
+                          wanted.name(),
+                          bucket.isEmpty() ? "a global rule" : "a rule of bucket " + bucket),
+                  FailureReason.STORAGE_CLASS);
+            }
+          }
+          return rows;
+        });
   }
 
   private static Future<?> write(SqlConnection tx, StorageClass saved) {

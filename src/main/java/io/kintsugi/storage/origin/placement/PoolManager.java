@@ -244,7 +244,10 @@ public final class PoolManager implements PoolChangeGuard.Placement {
     }
   }
 
-  private PlacementExplanation explain(PlacementRequest request) {
+  private PlacementExplanation explain(PlacementRequest typed) {
+    var name = typed.storageClass();
+    var request =
+        name == null ? typed : typed.withStorageClass(registry.storageClasses().require(name));
     var strategy = resolveStrategy(request);
     var states = registry.shardStates();
     var definitions = registry.shardDefinitions();

@@ -46,12 +46,25 @@ public final class HostRequestRouter {
   }
 
   public void registerHandlers() {
-    route(OriginContract.CHECK_ORIGIN, CheckOrigin::originId);
+    env.bus().handle(OriginContract.CHECK_ORIGIN, request -> check(request).map(this::withClass));
     route(OriginHealthContract.GET_ORIGIN_HEALTH, GetOriginHealth::originId);
     env.bus().handle(OriginHealthContract.FORCE_HEALTH, this::routeOverride);
     env.bus().handle(overrideOn(env.node()), this::override);
-    env.bus().handle(OriginContract.REPLACE_ORIGIN, this::routeReplacement);
+    env.bus()
+        .handle(
+            OriginContract.REPLACE_ORIGIN,
+            request -> routeReplacement(request).map(this::withClass));
     env.bus().handle(replacementOn(env.node()), this::replace);
+  }
+
+  private Future<OriginState> check(CheckOrigin request) {
+    var id = request.originId();
+    return send(registry.require(id), OriginContract.CHECK_ORIGIN.at(id), request);
+  }
+
+  /// A host does not know the storage class of its origin.
+  private OriginState withClass(OriginState state) {
+    return state.withStorageClass(registry.storageClasses().classOfOrigin(state.id()));
   }
 
   private <Q extends Record, A extends Record> void route(

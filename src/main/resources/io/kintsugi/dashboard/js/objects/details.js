@@ -31,6 +31,7 @@ function FactsCard({ bucket, object }) {
     ['Modified', new Date(object.modified).toLocaleString()],
     !bucket.isTree && ['Content type', object.content_type],
     !bucket.isTree && ['Encryption', ENCRYPTIONS[object.encryption] ?? 'None'],
+    object.storage_class && ['Storage class', object.storage_class],
     ['ETag', html`<code>${object.etag}</code>`],
     object.version_id && ['Version', html`<code>${object.version_id}</code>`],
   ];

@@ -5,6 +5,7 @@ import { Card, Detail, DialogButton, Facts, Field, FormDialog, Loaded, Status } 
 import { changedValues, parseIfEdited } from '../edits.js';
 import * as format from '../format.js';
 import { countObjects } from '../safety.js';
+import { STANDARD, bucketClassOptions, useStorageClasses } from './storage-classes.js';
 
 const AUTO = 'auto';
 const OTHER = 'other';
@@ -152,6 +153,12 @@ function PlacementDialog({ bucket }) {
     <//>`;
 }
 
+const StorageClassDialog = ({ bucket, classes }) => html`
+  <${FormDialog} title="Storage class of ${bucket.name}" submitLabel="Save" done="Storage class saved" onSubmit=${(values) => updateBucket(bucket.name, values)}>
+    <${Field} name="storage_class" label="Storage class" options=${bucketClassOptions(classes)} value=${bucket.storage_class}
+      help="Objects move there in the background and stay readable. Those that a client or a rule has given a class stay where they are." />
+  <//>`;
+
 /** The queue is that of all buckets, and its size at the start is unknown. */
 function Restripe() {
   const { data, error } = useResource('/api/v1/tasks', ['task'], 5_000);
@@ -167,21 +174,25 @@ function Restripe() {
 
 export function LayoutTab({ settings: { bucket } }) {
   const monitors = can('monitoring:read');
-  const choices = useResource(monitors ? url`/api/v1/pool/layouts?bucket=${bucket.name}` : null).data;
+  const classes = useStorageClasses();
+  const ownLayout = bucket.storage_class === STANDARD;
+  const choices = useResource(monitors && ownLayout ? url`/api/v1/pool/layouts?bucket=${bucket.name}` : null).data;
   const present = choices?.layouts.find((layout) => layoutName(layout) === layoutName(bucket.layout));
   const better = present && choices.automatic.survives_losses > present.survives_losses && choices.automatic;
   const change = (dialog) => can('admin') && html`<${DialogButton} dialog=${dialog}>Change<//>`;
-  const mode = bucket.layout_mode === AUTO ? 'Automatic: follows the pool, never to less protection' : 'Fixed';
+  const fixed = ownLayout ? 'Fixed' : 'That of its storage class';
+  const mode = bucket.layout_mode === AUTO ? 'Automatic: follows the pool, never to less protection' : fixed;
+  const survives = classes.find(({ name }) => name === bucket.storage_class)?.survives_losses;
   const facts = bucket.strategy === 'Replicated' ? [['Layout', 'Not used: every origin has a full copy']] : [
     ['Layout', html`${layoutName(bucket.layout)}<${Detail}>${mode}<//>`],
     ['Protection', html`
-      ${describeTolerance(present ?? bucket.layout)}
+      ${describeTolerance(present ?? { ...bucket.layout, survives_losses: survives })}
       <${Detail}>${better && `The pool allows ${layoutName(better)}, which survives ${format.plural(better.survives_losses, 'lost disk')}.`}<//>`],
     ['Cost', html`${describeCost(bucket.layout)}<${Detail}>${present && `The pool has ${describeRoom(present)}`}<//>`],
   ];
   return html`
     <div class="columns even">
-      <${Card} title="Layout" id="layout" actions=${change(html`<${LayoutDialog} bucket=${bucket} />`)}>
+      <${Card} title="Layout" id="layout" actions=${ownLayout && change(html`<${LayoutDialog} bucket=${bucket} />`)}>
         <${Facts} items=${[...facts, ...(monitors ? [['Restripe', html`<${Restripe} />`]] : [])]} />
       <//>
       <${Card} title="Placement" id="placement" actions=${change(html`<${PlacementDialog} bucket=${bucket} />`)}>
@@ -192,5 +203,9 @@ export function LayoutTab({ settings: { bucket } }) {
           ['Remote uploads', html`${labelOf(REMOTE_WRITES, bucket.remote_writes.mode)}<${Detail}>${bucket.remote_writes.effect}<//>`],
         ]} />
       <//>
+      ${(classes.length > 1 || !ownLayout) && html`
+        <${Card} title="Storage class" id="storage-class" actions=${change(html`<${StorageClassDialog} bucket=${bucket} classes=${classes} />`)}>
+          <${Facts} items=${[['Objects that name none', monitors ? html`<a href="#/origins?tab=classes">${bucket.storage_class}</a>` : bucket.storage_class]]} />
+        <//>`}
     </div>`;
 }

@@ -10,6 +10,7 @@ import { LayoutPicker, Tolerance, layoutName, readLayout, updateBucket } from '.
 import { BucketSettings, PublicMark, useMayBrowse } from './bucket-settings.js';
 import { DeletedBuckets, OFFERED_SECONDS } from './bucket-soft-delete.js';
 import { ObjectBrowser } from './objects.js';
+import { STANDARD, bucketClassOptions, useStorageClasses } from './storage-classes.js';
 import { CreateTreeDialog, NAME_HELP, describeSource } from './trees.js';
 
 const PAGE_SIZE = 50;
@@ -18,9 +19,12 @@ const PAGE_SIZE = 50;
 export function CreateBucketDialog({ onCreated }) {
   const [locks, setLocks] = useState(false);
   const [choosesLayout, setChoosesLayout] = useState(false);
+  const classes = useStorageClasses();
+  const [chosenClass, setChosenClass] = useState();
+  const storageClass = chosenClass ?? classes.find((each) => each.default)?.name ?? STANDARD;
   async function create({ name, soft_delete, versioning, object_lock, encryption, ...values }) {
     const layout = readLayout(values);
-    const created = await request('POST', url`/api/v1/buckets/${name}`, { versioning, object_lock, encryption, layout: layout === 'auto' ? undefined : layout });
+    const created = await request('POST', url`/api/v1/buckets/${name}`, { versioning, object_lock, encryption, storage_class: chosenClass, layout: layout === 'auto' ? undefined : layout });
     // The node's default is known only now, and the offer must not shorten it.
     const defaultSeconds = created.soft_delete?.seconds ?? 0;
     if (soft_delete && defaultSeconds < OFFERED_SECONDS) {
@@ -40,7 +44,10 @@ export function CreateBucketDialog({ onCreated }) {
       <${Field} name="object_lock" type="checkbox" label="Object Lock" onChange=${(event) => setLocks(event.target.checked)}
         help=${html`Lets versions be locked against deletion. ${locks && html`<strong>It includes versioning, and neither can ever be turned off.</strong>`}`} />
       <${Field} name="encryption" type="checkbox" label="Encryption" help="Encrypts objects with the cluster key before they are stored." />
-      ${can('admin') && (choosesLayout ? html`<${LayoutPicker} />` : html`
+      ${can('admin') && classes.length > 1 && html`
+        <${Field} name="storage_class" label="Storage class" options=${bucketClassOptions(classes)} value=${storageClass}
+          onChange=${(event) => setChosenClass(event.target.value)} />`}
+      ${can('admin') && storageClass === STANDARD && (choosesLayout ? html`<${LayoutPicker} />` : html`
         <div class="full actions">
           <span class="detail">The layout follows the pool.</span>
           <button type="button" class="btn btn-sm btn-default" onClick=${() => setChoosesLayout(true)}>Compare layouts</button>

@@ -74,6 +74,7 @@ function OriginFacts({ origin, health, stats, healing }) {
     ['Space', html`<${Space} origin=${origin} />`],
     estimates && ['Time to verify', html`<${Estimate} estimate=${estimates.verification} />`],
     estimates && ['Time to rebuild', html`<${Estimate} estimate=${estimates.rebuild} />`],
+    shards && ['Storage class', origin.storage_class],
     ['Failure domain', origin.domain],
     origin.hardware && ['Stored on', origin.hardware],
     origin.kind === 'local' && health?.device && ['Device', html`<${Device} device=${health.device} />`],

@@ -3,6 +3,7 @@ import { html, useState } from '../lib.js';
 import { request, url, useResource } from '../api.js';
 import { closeDialog, Dialog, Field, FormDialog, showDialog, Status, reveal } from '../components.js';
 import * as format from '../format.js';
+import { useStorageClasses } from './storage-classes.js';
 
 export const KINDS = { local: 'Local directory', nfs: 'NFS mount', smb: 'SMB share', sftp: 'SFTP server', s3: 'S3 bucket' };
 const ROLES = [['shards', 'Storage for buckets'], ['files', 'Existing files, for a tree']];
@@ -140,11 +141,12 @@ export function AddOriginDialog() {
   const [kind, setKind] = useState('local');
   const [role, setRole] = useState('shards');
   const cluster = useResource('/api/v1/nodes', [], 0);
+  const classes = useStorageClasses();
   const fields = CONNECTION_FIELDS[kind];
   async function add(values) {
     if (!cluster.data) throw cluster.error ?? new Error('The list of nodes is still loading. Try again.');
     const settings = changedSettings([...fields, ...generalFields(role)], values);
-    const added = await send('POST', '/api/v1/origins', { id: values.id, kind, role, node: values.node, ...settings,
+    const added = await send('POST', '/api/v1/origins', { id: values.id, kind, role, node: values.node, storage_class: values.storage_class, ...settings,
       encrypt_at_rest: values.encrypt_at_rest === (kind === 'local') ? values.encrypt_at_rest : undefined }, values);
     showDialog(html`<${ChecksDialog} origin=${added} />`);
   }
@@ -157,6 +159,9 @@ export function AddOriginDialog() {
         <${Field} name="node" label="Node" value=${cluster.data.self}
           options=${cluster.data.nodes.filter(({ state }) => state !== 'down').map(({ name }) => name)}
           help=${kind === 'local' ? 'The machine that has this directory.' : 'The node that connects to it first.'} />`}
+      ${role === 'shards' && classes.length > 1 && html`
+        <${Field} key="class" name="storage_class" label="Storage class" options=${classes.map(({ name }) => name)}
+          value=${classes.find((each) => each.default).name} help="It takes only the data of this class." />`}
       <${SettingFields} key=${kind} fields=${fields} />
       ${role === 'shards' ? html`
         <${Field} key=${`encrypt-${kind}`} type="checkbox" name="encrypt_at_rest" label="Encrypt everything on it" value=${kind !== 'local'}

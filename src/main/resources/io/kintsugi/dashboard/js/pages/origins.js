@@ -8,18 +8,21 @@ import { Nodes } from './nodes.js';
 import { Health, ManageButton, Space } from './origin-dialog.js';
 import { AddOriginDialog, KINDS } from './origin-form.js';
 import { CapacityPlan, Pool } from './pool.js';
+import { STANDARD, StorageClasses } from './storage-classes.js';
 
-const TABS = { list: 'Hardware', pool: 'Pool', plan: 'Capacity plan' };
+const TABS = { list: 'Hardware', pool: 'Pool', classes: 'Storage classes', plan: 'Capacity plan' };
 
 const byNodeAndName = (a, b) => (a.node ?? '').localeCompare(b.node ?? '') || a.id.localeCompare(b.id, 'en', { numeric: true });
 
 function NodesAndOrigins({ origins, nodes }) {
   const healing = useHealing();
   const blocked = blockedRebuild(healing.outages);
+  const hasClasses = origins.data?.origins.some((origin) => origin.storage_class !== STANDARD);
   const columns = [
     ['Origin', (origin) => html`<strong>${origin.id}</strong><${Detail}>${origin.path}<//>`, 'subject', 'id'],
     ...(nodes.data?.clustered ? [['Node', (origin) => origin.node ?? format.MISSING, 'text-nowrap', 'node']] : []),
     ['Kind', (origin) => html`${KINDS[origin.kind] ?? format.MISSING}<${Detail}>${origin.role === 'files' ? 'Plain files of trees' : origin.encrypted ? 'Encrypted' : 'Not encrypted'}<//>`, 'text-nowrap', 'kind'],
+    ...(hasClasses ? [['Class', (origin) => (origin.role === 'files' ? format.MISSING : origin.storage_class), 'text-nowrap', 'storage_class']] : []),
     ['Health', (origin) => html`<${Health} origin=${origin} healing=${healing} />`, 'meter', 'health'],
     ['Space', (origin) => html`<${Space} origin=${origin} />`, 'meter', (origin) => (origin.total_bytes ? origin.free_bytes : null)],
     ['Latency', (origin) => format.millis(origin.latency_p50_ms), 'number', 'latency_p50_ms'],
@@ -49,5 +52,6 @@ export function OriginsPage({ query }) {
     <${Tabs} tabs=${Object.entries(TABS).map(([name, label]) => [`#/origins?tab=${name}`, label])} current="#/origins?tab=${tab}" />
     ${tab === 'list' && html`<${NodesAndOrigins} origins=${origins} nodes=${nodes} />`}
     ${tab === 'pool' && html`<${Pool} />`}
+    ${tab === 'classes' && html`<${StorageClasses} />`}
     ${tab === 'plan' && html`<${Loaded} resource=${origins}>${(data) => html`<${CapacityPlan} origins=${data.origins} nodes=${nodeNames} />`}<//>`}`;
 }

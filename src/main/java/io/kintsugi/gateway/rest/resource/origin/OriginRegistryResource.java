@@ -284,11 +284,12 @@ public record OriginRegistryResource(RuntimeEnvironment env) {
     var request =
         httpRequest.query(query ->
             new PlacementRequest(
-                query.requiredInt("count"),
-                List.of(),
-                query.choice("strategy", PlacementStrategy.class),
-                query.requiredLong("size"),
-                query.requiredLong("key")));
+                    query.requiredInt("count"),
+                    List.of(),
+                    query.choice("strategy", PlacementStrategy.class),
+                    query.requiredLong("size"),
+                    query.requiredLong("key"))
+                .withStorageClass(query.text("storage_class")));
     return env.bus()
         .request(OriginRegistryContract.EXPLAIN_PLACEMENT, request)
         .map(found -> RestResponse.data(PoolJsonMapper.toJson(found)));

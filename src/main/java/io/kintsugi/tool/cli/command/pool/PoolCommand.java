@@ -44,13 +44,19 @@ public final class PoolCommand extends Subcommand implements Callable<Integer> {
       @Option(names = "--strategy", description = "Default: the pool's strategy.")
           @Nullable String strategy,
       @Option(names = "--key", description = "The key that ConsistentHash places by.")
-          @Nullable String key) {
+          @Nullable String key,
+      @Option(
+              names = "--storage-class",
+              paramLabel = "CLASS",
+              description = "Default: the origins of all classes.")
+          @Nullable String storageClass) {
     var query =
         new QueryString()
             .add("size", size)
             .add("count", count)
             .add("strategy", strategy)
-            .add("key", key);
+            .add("key", key)
+            .add("storage_class", storageClass);
     var data = api().get(PATH + "/explain" + query);
     return printResult(
         data,
