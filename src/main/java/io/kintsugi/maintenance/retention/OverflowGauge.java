@@ -19,6 +19,12 @@ final class OverflowGauge {
 
   private final List<Sample> samples = new ArrayList<>();
 
+  /// Writes that would pass the level go to the overflow class, so it may never be passed. The old
+  /// data must start to leave a little earlier, or it would keep the new data out.
+  static double startPercent(int levelPercent) {
+    return levelPercent - Math.min(1, levelPercent / 20.0);
+  }
+
   /// Returns the bytes to assign to the overflow class now.
   long measure(
       long nowNanos, double usedBytes, double totalBytes, int levelPercent, long outflowBytes) {
@@ -27,7 +33,7 @@ final class OverflowGauge {
     double remaining =
         usedBytes - samples.stream().mapToLong(Sample::outflowBytes).max().orElseThrow();
     double goalPercent = levelPercent - Math.min(MARGIN_PERCENT, levelPercent / 4.0);
-    return remaining * 100 > totalBytes * levelPercent
+    return remaining * 100 > totalBytes * startPercent(levelPercent)
         ? Math.round(remaining - totalBytes * goalPercent / 100)
         : 0;
   }

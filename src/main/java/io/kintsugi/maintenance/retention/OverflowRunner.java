@@ -21,8 +21,8 @@ import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Passes the oldest data of each storage class that is above its level to its overflow class, on
-/// the node that holds the lease.
+/// Passes the oldest data of each storage class that has reached its level to its overflow class,
+/// on the node that holds the lease.
 final class OverflowRunner {
   private static final Logger LOG = LoggerFactory.getLogger(OverflowRunner.class);
   private static final Duration PERIOD = Duration.ofSeconds(10);
@@ -78,7 +78,7 @@ final class OverflowRunner {
     var capacity =
         new PoolCapacity(new PoolSpace(origins, pool.minReplicas()))
             .capacityOf(new BucketLayout(layout, BucketLayout.Kind.DEGRADE), 0);
-    if (!(capacity.usedRatio() * 100 > overflow.percent())) {
+    if (!(capacity.usedRatio() * 100 > OverflowGauge.startPercent(overflow.percent()))) {
       return;
     }
     long startNanos = term.nanos();

@@ -20,13 +20,17 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Tests transitions and overflows on a real node, with the AWS CLI, mc and the command line.
 @ExtendWith({NodeLogs.class, SimulatedHardware.class})
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class LifecycleTransitionIT {
   private static final String RULES = "/admin/policy/retention/buckets/";
   private static final byte[] BODY = NodeS3Client.randomBytes(1, 1_000_000);
@@ -189,7 +193,9 @@ class LifecycleTransitionIT {
     return clients.mc(command.split(" ", -1));
   }
 
+  /// Runs last, because it fills the class `fast`.
   @Test
+  @Order(Integer.MAX_VALUE)
   @Tag("long")
   void classAboveItsLevelPassesOnItsOldestDataAndNoMore() throws Exception {
     var moved =

@@ -10,9 +10,10 @@ class OverflowGaugeTest {
 
   @Test
   void aimsBelowTheLevelAndCountsWhatIsLeaving() {
-    assertThat(gauge.measure(0, 800, 1_000, 80, 0)).isZero();
+    assertThat(gauge.measure(0, 790, 1_000, 80, 0)).isZero();
+    assertThat(gauge.measure(0, 799, 1_000, 80, 0)).isEqualTo(49);
     assertThat(gauge.measure(1, 900, 1_000, 80, 40)).isEqualTo(110);
-    assertThat(gauge.measure(2, 900, 1_000, 80, 100)).isZero();
+    assertThat(gauge.measure(2, 900, 1_000, 80, 110)).isZero();
   }
 
   @Test

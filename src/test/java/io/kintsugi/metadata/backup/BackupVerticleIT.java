@@ -661,6 +661,26 @@ class BackupVerticleIT {
     });
   }
 
+  @Test
+  void rulesThatNameAMissingClassReturnUnchangedWithAWarning() throws Exception {
+    var changes = recordExpiryChanges();
+    saveExpiryPolicy("retention", RetentionPolicy.DEFAULT.auditMillis(), "old");
+    sql(
+        """
+        UPDATE policy SET json = jsonb_set(json::jsonb, '{rules,0,transitions}',
+          '[{"storageClass": "TAPE", "noncurrent": false, "afterMillis": 0, "keepNoncurrent": 0}]')::text
+         WHERE name = 'retention'
+        """);
+    var backup = backup();
+    sql("DELETE FROM policy WHERE name = 'retention'");
+
+    assertThat(restore(backup).toString()).contains("storage class tape, which does not exist");
+    assertThat(changes.getFirst().rules())
+        .singleElement()
+        .matches(rule ->
+            rule.enabled() && rule.expireAfterMillis() != null && rule.transitions().size() == 1);
+  }
+
   private static String describe(ChangeRetentionPolicy change) {
     var rules = Objects.requireNonNull(change.rules()).stream();
     return change.bucket() + " " + rules.map(rule -> rule.id() + "=" + rule.enabled()).toList();

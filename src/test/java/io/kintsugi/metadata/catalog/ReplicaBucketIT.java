@@ -36,9 +36,12 @@ import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
+import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract.PutStorageClass;
 import io.kintsugi.contract.catalog.SiteClosure;
 import io.kintsugi.contract.importer.KeptVersionContract;
 import io.kintsugi.contract.importer.KeptVersionContract.DiscardKept;
@@ -55,12 +58,20 @@ import io.kintsugi.contract.model.bucket.BucketQuota;
 import io.kintsugi.contract.model.object.FormerAccess;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.retention.BucketRestoreContract;
 import io.kintsugi.contract.retention.BucketRestoreContract.NewRestore;
 import io.kintsugi.contract.retention.BucketRestoreContract.RestoreScope;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
+import io.kintsugi.contract.retention.RetentionFilter;
 import io.kintsugi.contract.retention.RetentionPolicy;
+import io.kintsugi.contract.retention.RetentionRule;
+import io.kintsugi.contract.retention.StorageTransition;
+import io.kintsugi.contract.retention.TransitionContract;
+import io.kintsugi.contract.retention.TransitionContract.ApplyTransitions;
+import io.kintsugi.contract.retention.TransitionContract.ListTransitionBuckets;
 import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.FailureCode;
@@ -418,6 +429,66 @@ class ReplicaBucketIT {
         .isEqualTo(Map.of(NAME, 0L));
     assertThat(catalog.expectFailure(APPLY_SITE_BUCKET, settings("other", 1, Map.of())))
         .hasMessageContaining("not agreed");
+  }
+
+  @Test
+  void replicaAppliesTransitionsToItsOwnClassesAndKeepsRulesThatNameOthers() {
+    become("replica");
+    var warm =
+        StorageClass.of("warm", List.of("o3", "o4", "o5", "o6", "o7"), new ErasureLayout(2, 3));
+    catalog.call(
+        CatalogStorageClassContract.PUT_STORAGE_CLASS,
+        new PutStorageClass(warm.withUsers(List.of("*"))));
+    var rule =
+        new RetentionRule(
+            "r",
+            true,
+            "",
+            3_000_000_000_000L,
+            null,
+            0,
+            false,
+            null,
+            new RetentionFilter(Map.of(), 0L, null),
+            null,
+            false,
+            List.of(
+                StorageTransition.ofCurrent("WARM", 0),
+                StorageTransition.ofCurrent("tape", 1_000)));
+    var usual = RetentionPolicy.DEFAULT;
+    var policy =
+        new RetentionPolicy(
+            1,
+            List.of(rule),
+            usual.tasksMillis(),
+            usual.alertsMillis(),
+            usual.auditMillis(),
+            usual.metricsMillis(),
+            null);
+    catalog.call(
+        APPLY_SITE_BUCKET, settings(NAME, 1, Map.of(LIFECYCLE, StoredPolicyCodec.encode(policy))));
+    catalog.call(COMMIT_OBJECT, copy(NAME, "k", "null", "site"));
+
+    var lease = new CatalogLeaseContract.AcquireLease(RetentionContract.LEASE, "test");
+    var request =
+        new ApplyTransitions(
+            catalog
+                .call(TransitionContract.LIST_TRANSITION_BUCKETS, new ListTransitionBuckets())
+                .buckets()
+                .getFirst(),
+            catalog.call(CatalogLeaseContract.ACQUIRE_LEASE, lease).epoch());
+    var page = catalog.call(TransitionContract.APPLY_TRANSITIONS, request);
+    while (page.more()) {
+      page = catalog.call(TransitionContract.APPLY_TRANSITIONS, request);
+    }
+
+    assertThat(page.warnings()).singleElement().asString().contains("tape does not exist here");
+    assertThat(catalog.sql("SELECT count(*) FROM version WHERE storage_class = 'warm'")).isOne();
+    assertThat(
+            catalog.call(
+                RetentionContract.GET_RETENTION_POLICY,
+                new RetentionContract.GetRetentionPolicy(NAME)))
+        .isEqualTo(policy);
   }
 
   @Test

@@ -6,6 +6,7 @@ import { changedValues, parseIfEdited } from '../edits.js';
 import * as format from '../format.js';
 import { countObjects } from '../safety.js';
 import { STANDARD, bucketClassOptions, useStorageClasses } from './storage-classes.js';
+import { BucketClassPreview } from './transitions.js';
 
 const AUTO = 'auto';
 const OTHER = 'other';
@@ -153,11 +154,16 @@ function PlacementDialog({ bucket }) {
     <//>`;
 }
 
-const StorageClassDialog = ({ bucket, classes }) => html`
-  <${FormDialog} title="Storage class of ${bucket.name}" submitLabel="Save" done="Storage class saved" onSubmit=${(values) => updateBucket(bucket.name, values)}>
-    <${Field} name="storage_class" label="Storage class" options=${bucketClassOptions(classes)} value=${bucket.storage_class}
-      help="Objects move there in the background and stay readable. Those that a client or a rule has given a class stay where they are." />
-  <//>`;
+function StorageClassDialog({ bucket, classes }) {
+  const [chosen, setChosen] = useState(bucket.storage_class);
+  return html`
+    <${FormDialog} title="Storage class of ${bucket.name}" submitLabel="Save" done="Storage class saved" onSubmit=${(values) => updateBucket(bucket.name, values)}>
+      <${Field} name="storage_class" label="Storage class" options=${bucketClassOptions(classes)} value=${bucket.storage_class}
+        onChange=${(event) => setChosen(event.target.value)}
+        help="Objects move there in the background and stay readable. Those that a client or a rule has given a class stay where they are." />
+      ${chosen !== bucket.storage_class && can('admin') && html`<${BucketClassPreview} key=${chosen} bucket=${bucket.name} storageClass=${chosen} />`}
+    <//>`;
+}
 
 /** The queue is that of all buckets, and its size at the start is unknown. */
 function Restripe() {
