@@ -148,11 +148,22 @@ groups:
         expr: |
           max by (job, task_id) (kintsugi_job_failing) > 0
           unless on (job) ALERTS{alertname=~"Kintsugi(CatalogFenced)"}
+          unless on (job, task_id) ALERTS{alertname=~"Kintsugi(LdapFailing)"}
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "Job {{ $labels.task_id }} has stopped succeeding"
           description: "The background job {{ $labels.task_id }} keeps failing, makes no progress or does not respond. Run `kintsugi tasks` for the reason, and read the log of the job's node."
+
+      - alert: KintsugiLdapFailing
+        expr: |
+          max by (job, task_id) (kintsugi_ldap_failing) > 0
+          unless on (job) ALERTS{alertname=~"Kintsugi(CatalogFenced)"}
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "The LDAP directory is unavailable or misconfigured"
+          description: "The job {{ $labels.task_id }} keeps failing. People from the directory may be unable to sign in, and those who are disabled there may keep their sessions and keys until these expire. Run `kintsugi users ldap test` against that node, and fix the step that fails."
 
       - alert: KintsugiSystemServiceDown
         expr: |

@@ -3,6 +3,7 @@ package io.kintsugi.e2e.access;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.metadata.access.ldap.ExternalOpenLdap;
 import io.kintsugi.e2e.support.LoginClient;
 import io.kintsugi.e2e.support.LoginClient.Session;
 import io.kintsugi.e2e.support.NodeLogs;
@@ -77,6 +78,33 @@ class LoginRecoveryIT {
       a.call("PATCH", "/api/v1/groups/staff", JsonObject.of("disabled", true));
       await().until(() -> b.tryKey(key), "InvalidToken"::equals);
       await().until(status, code -> code == 401);
+    }
+  }
+
+  @Test
+  void ldapKeyWorksOnAnotherNodeAndEndsOnBoth() throws Exception {
+    try (var ldap = new ExternalOpenLdap(root.resolve("ldap"));
+        var cluster = new RunningCluster(root)) {
+      var toml = LdapAccessSteps.configure(ldap, root);
+      ldap.addGroup("staff");
+      ldap.addPerson("ann", "staff");
+      var config =
+          Files.writeString(
+              root.resolve("kintsugi.toml"),
+              toml + "\"%s\" = \"staff\"\n".formatted(ExternalOpenLdap.group("staff")));
+      cluster.start(List.of("--origins", "2", "--config", config.toString()), "a", "b");
+      var a = new LoginClient(cluster.node("a"));
+      var b = new LoginClient(cluster.node("b"));
+      var group = JsonObject.of("name", "staff", "policies", List.of("readwrite"));
+      a.call("POST", "/api/v1/groups", group);
+      a.call("PUT", "/api/v1/buckets/shared", new JsonObject());
+
+      var key = a.assumeRoleWithLdap("ann", ExternalOpenLdap.passwordOf("ann"));
+      assertThat(b.tryKey(key)).isEqualTo("OK");
+
+      ldap.setDisabled("ann", true);
+      await().until(() -> a.tryKey(key), "InvalidToken"::equals);
+      await().until(() -> b.tryKey(key), "InvalidToken"::equals);
     }
   }
 

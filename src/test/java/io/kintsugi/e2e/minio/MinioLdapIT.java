@@ -66,8 +66,8 @@ class MinioLdapIT {
             mc mb s/shared
             echo hello | mc pipe s/shared/note
             mc idp ldap policy attach s readwrite --group '%s'
-            mc idp ldap policy attach s readonly --user '%2$s'
-            mc idp ldap accesskey create s '%2$s' --access-key bobs-backup --secret-key bobs-secret
+            mc idp ldap policy attach s readonly --user '%s'
+            mc idp ldap accesskey create s bob --access-key bobs-backup --secret-key bobs-secret
             mc admin cluster iam export s
             """
                 .formatted(group("Storage Team"), person("bob")));
