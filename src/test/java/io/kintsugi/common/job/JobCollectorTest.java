@@ -77,6 +77,8 @@ class JobCollectorTest {
                     "credential-refresh/node-2 idle node-2",
                     "credential-purge/node-1 idle node-1",
                     "credential-purge/node-2 idle node-2",
+                    "ldap-check/node-1 unknown node-1",
+                    "ldap-check/node-2 unknown node-2",
                     "temp-file-sweep unknown null"));
   }
 }

@@ -3,12 +3,12 @@ package io.kintsugi.e2e.access;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.metadata.access.ldap.ExternalOpenLdap;
 import io.kintsugi.e2e.support.LoginClient;
 import io.kintsugi.e2e.support.LoginClient.Session;
 import io.kintsugi.e2e.support.NodeLogs;
 import io.kintsugi.e2e.support.RunningCluster;
 import io.kintsugi.e2e.support.RunningNode;
+import io.kintsugi.metadata.access.ldap.ExternalOpenLdap;
 import io.kintsugi.metadata.access.oidc.ExternalOidcProvider;
 import io.vertx.core.json.JsonObject;
 import java.nio.file.Files;

@@ -276,6 +276,10 @@ class RestVerticleTest extends RestFixture {
         // See ReplicationResourceTest.
         continue;
       }
+      if (template.equals("/api/v1/ldap/test")) {
+        // See LdapLoginIT.
+        continue;
+      }
       if (template.contains("/uploads")) {
         // See BucketAuthorizationIT and DashboardUploadAndSystemIT.
         continue;
