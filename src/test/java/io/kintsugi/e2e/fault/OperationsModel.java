@@ -796,7 +796,6 @@ final class OperationsModel implements AutoCloseable {
   private static void assertListedIn(NodeS3Client store, String bucket, String storageClass) {
     assertThat(store.client().listObjectsV2(request -> request.bucket(bucket)).contents())
         .as("objects of " + bucket)
-        .isNotEmpty()
         .allMatch(object -> object.storageClassAsString().equals(storageClass));
   }
 

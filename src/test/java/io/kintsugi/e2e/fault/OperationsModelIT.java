@@ -1,5 +1,6 @@
 package io.kintsugi.e2e.fault;
 
+import java.util.stream.Stream;
 import io.kintsugi.e2e.fault.OperationsModel.Operation;
 import io.kintsugi.e2e.support.NodeLogs;
 import java.nio.file.Path;
@@ -28,6 +29,9 @@ class OperationsModelIT {
   private static final int SEEDS = Integer.getInteger("kintsugi.model.seeds", 1);
   private static final int MAX_EXTRA_OPERATIONS = 8;
 
+  /// The names of the operations to apply, separated by commas, instead of those of the seed.
+  private static final String OPERATIONS = System.getProperty("kintsugi.model.operations", "");
+
   static LongStream seeds() {
     return LongStream.range(FIRST_SEED, FIRST_SEED + SEEDS);
   }
@@ -37,7 +41,7 @@ class OperationsModelIT {
   void nodeMatchesModelAfterEveryOperation(long seed, @TempDir Path directory) throws Exception {
     // The first values of Random are nearly equal for consecutive seeds.
     var random = new Random(new SplittableRandom(seed).nextLong());
-    var operations = plan(random, Math.floorMod(seed - 1, MAX_EXTRA_OPERATIONS + 1));
+    var operations = !OPERATIONS.isEmpty() ? Stream.of(OPERATIONS.split(",")).map(Operation::valueOf).toList() : plan(random, Math.floorMod(seed - 1, MAX_EXTRA_OPERATIONS + 1));
     try (var model = new OperationsModel(directory, random, seed)) {
       try {
         model.populate();
