@@ -150,6 +150,10 @@ final class OperationsModel implements AutoCloseable {
       this.name = name;
       objects = new ExpectedObjects(name);
     }
+
+    boolean isCold() {
+      return storageClass.equals("cold");
+    }
   }
 
   private final Path directory;
@@ -362,16 +366,19 @@ final class OperationsModel implements AutoCloseable {
                 .filter(other -> other.shards() <= maxShards && !other.equals(bucket.layout))
                 .toList());
     log("  layout " + bucket.name + " " + layout);
+    // Only a bucket in STANDARD has a layout of its own.
+    var leaving = bucket.isCold() ? ",\"storage_class\":\"STANDARD\"" : "";
     rest.put(
-        "/api/v1/buckets/" + bucket.name,
-        "{\"layout\":{\"k\":%d,\"m\":%d},\"confirm_lower_protection\":true}"
-            .formatted(layout.k(), layout.m()));
+        "/api/v1/buckets/" + bucket.name + (bucket.isCold() ? ACCEPT_WEAKER : ""),
+        "{\"layout\":{\"k\":%d,\"m\":%d},\"confirm_lower_protection\":true%s}"
+            .formatted(layout.k(), layout.m(), leaving));
     bucket.layout = layout;
+    bucket.storageClass = StorageClass.STANDARD;
   }
 
   /// Moves a bucket to the other class.
   private void changeClass(BucketModel bucket) throws Exception {
-    bucket.storageClass = bucket.storageClass.equals("cold") ? StorageClass.STANDARD : "cold";
+    bucket.storageClass = bucket.isCold() ? StorageClass.STANDARD : "cold";
     log("  class " + bucket.name + " " + bucket.storageClass);
     rest.put(
         "/api/v1/buckets/" + bucket.name + ACCEPT_WEAKER,
@@ -418,7 +425,7 @@ final class OperationsModel implements AutoCloseable {
   /// Large segments must wait, while clients write narrower ones to the origins that have room.
   private void transitionToFullClass() throws Exception {
     var bucket = pick(buckets);
-    if (bucket.storageClass.equals("cold")) {
+    if (bucket.isCold()) {
       changeClass(bucket);
     }
     var key = "key-" + bucket.objects.size();
@@ -703,7 +710,7 @@ final class OperationsModel implements AutoCloseable {
         assertThat(settings.path("storage_class").asText()).isEqualTo(bucket.storageClass);
         var layout = settings.path("layout");
         assertThat(new ErasureLayout(layout.path("k").asInt(), layout.path("m").asInt()))
-            .isEqualTo(bucket.layout);
+            .isEqualTo(bucket.isCold() ? new ErasureLayout(2, 3) : bucket.layout);
       }
       assertThat(archived.findMismatches(store)).as("archived objects").isEmpty();
       versions.assertMatches(store.client());

@@ -1,6 +1,5 @@
 package io.kintsugi.e2e.fault;
 
-import java.util.stream.Stream;
 import io.kintsugi.e2e.fault.OperationsModel.Operation;
 import io.kintsugi.e2e.support.NodeLogs;
 import java.nio.file.Path;
@@ -10,6 +9,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -41,7 +41,10 @@ class OperationsModelIT {
   void nodeMatchesModelAfterEveryOperation(long seed, @TempDir Path directory) throws Exception {
     // The first values of Random are nearly equal for consecutive seeds.
     var random = new Random(new SplittableRandom(seed).nextLong());
-    var operations = !OPERATIONS.isEmpty() ? Stream.of(OPERATIONS.split(",")).map(Operation::valueOf).toList() : plan(random, Math.floorMod(seed - 1, MAX_EXTRA_OPERATIONS + 1));
+    var operations =
+        !OPERATIONS.isEmpty()
+            ? Stream.of(OPERATIONS.split(",")).map(Operation::valueOf).toList()
+            : plan(random, Math.floorMod(seed - 1, MAX_EXTRA_OPERATIONS + 1));
     try (var model = new OperationsModel(directory, random, seed)) {
       try {
         model.populate();
