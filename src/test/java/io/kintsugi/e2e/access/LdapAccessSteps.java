@@ -91,21 +91,25 @@ final class LdapAccessSteps {
   }
 
   /// One person is renamed and leaves a group, whose `Deny` must stay. Another is removed, and an
-  /// heir gets the name, but not what ACLs gave to the first.
+  /// heir gets the name, and so the group, but not what a policy gave to the first.
   static void changeDirectory(AccessTrial trial) throws Exception {
     var server = trial.populate();
     var world = trial.world();
     var ldap = trial.sites().ldap();
-    var visitors = world.name("visitors");
-    server.rest(
-        "POST",
-        "groups",
-        JsonObject.of("name", visitors, "permissions", List.of("monitoring:read")));
     var member = addPeople(trial, server);
     var name = world.name("leaver");
-    var leaver = addPerson(trial, server, name, visitors);
+    var visitors = world.name("visitors");
     var path = "/" + world.bucketNames().getFirst() + "/personal";
-    world.putObject(server, path, "x-amz-grant-read", "id=" + leaver.user());
+    world.putObject(server, path);
+    var byName = JsonObject.of("aws:username", ldap.addPerson(name, visitors));
+    var personal =
+        AccessWorld.statement("Allow", path.substring(1), "GetObject")
+            .put("Condition", JsonObject.of("StringEquals", byName));
+    var policy = JsonObject.of("document", AccessWorld.document(List.of(personal)));
+    server.rest("PUT", "access-policies/" + visitors, policy);
+    server.rest("POST", "groups", JsonObject.of("name", visitors, "policies", List.of(visitors)));
+    var leaver = server.logInWithLdap(name, passwordOf(name));
+    world.credentials().add(leaver);
     assertThat(server.s3(leaver, "GET", path, "").status()).isEqualTo(200);
     var before = trial.recordAccess(server);
     assertThat(before.currentData()).anyMatch(etag -> before.allows(member, Right.LIST, etag));
