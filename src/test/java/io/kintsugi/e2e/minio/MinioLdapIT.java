@@ -71,9 +71,7 @@ class MinioLdapIT {
             mc admin cluster iam export s
             """
                 .formatted(group("Storage Team"), person("bob")));
-        var started = cli(node, "import start --users " + minio.url());
-        var job = started.replaceFirst("(?s).*?(import-\\d+).*", "$1");
-        assertThat(started + cli(node, "import finish " + job)).contains("[ldap.groups]");
+        assertThat(cli(node, "import start --users " + minio.url())).contains("[ldap.groups]");
         report = cli(node, "import iam --dry-run " + work.resolve("s-iam-info.zip"));
         assertThat(report).contains("bobs-backup", "only temporary keys", bob);
         assertThat(new LoginClient(node).signIn("ann", passwordOf("ann")).status()).isEqualTo(403);
