@@ -1,7 +1,6 @@
 package io.kintsugi.maintenance.retention;
 
-import io.kintsugi.common.capacity.BucketLayout;
-import io.kintsugi.common.capacity.PoolCapacity;
+import io.kintsugi.common.capacity.OverflowLevel;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.common.placement.StorageClassCache;
@@ -63,26 +62,20 @@ final class OverflowRunner {
     overflowing.forEach(each -> relieve(each, pool));
   }
 
-  /// Judges by the origins that work, so that one which is down does not make the class look full.
   private void relieve(StorageClass storageClass, PoolSpace pool) {
     var overflow = storageClass.overflow();
-    var origins =
-        pool.origins().stream()
-            .filter(origin -> origin.state().storageClass().equals(storageClass.name()))
-            .filter(origin -> origin.inService() && origin.state().reportsCapacity())
-            .toList();
+    if (overflow == null) {
+      return;
+    }
+    var level =
+        OverflowLevel.ifAbove(OverflowGauge.startPercent(overflow.percent()), storageClass, pool);
+    if (level == null) {
+      return;
+    }
     var layout = storageClass.layout();
-    if (overflow == null || origins.size() <= layout.m()) {
-      return;
-    }
-    var capacity =
-        new PoolCapacity(new PoolSpace(origins, pool.minReplicas()))
-            .capacityOf(new BucketLayout(layout, BucketLayout.Kind.DEGRADE), 0);
-    if (!(capacity.usedRatio() * 100 > OverflowGauge.startPercent(overflow.percent()))) {
-      return;
-    }
+    var capacity = level.capacity();
     long startNanos = term.nanos();
-    var ids = origins.stream().map(origin -> origin.state().id()).toList();
+    var ids = level.origins().stream().map(origin -> origin.state().id()).toList();
     var outflow =
         term.bus()
             .call(OverflowContract.MEASURE_OUTFLOW, new MeasureOutflow(storageClass.name(), ids));

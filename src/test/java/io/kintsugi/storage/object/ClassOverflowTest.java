@@ -76,10 +76,14 @@ class ClassOverflowTest extends ObjectTestBase {
 
   @Test
   void classPastItsLevelIsTriedLast() {
-    var full =
-        OriginState.planned("disk-0", OriginKind.LOCAL, "/", "disk-0", 1_000_000_000, 810_000_000);
-    var space =
-        new PoolSpace(List.of(new OriginSpace(full.withStorageClass("fast"), true, 0, 0, null)), 1);
+    var origins =
+        FAST.stream()
+            .map(id ->
+                OriginState.planned(
+                    id, OriginKind.LOCAL, "/", id, 1_000_000_000_000L, 810_000_000_000L))
+            .map(state -> new OriginSpace(state.withStorageClass("fast"), true, 0, 0, null))
+            .toList();
+    var space = new PoolSpace(origins, 1);
     fixture.call(() -> {
       var bus = fixture.env().bus();
       bus.handle(OriginCapacityContract.GET_POOL_SPACE, _ -> Future.succeededFuture(space));
