@@ -49,6 +49,14 @@ public record S3ClientRequest(
     return of(HttpMethod.HEAD, key);
   }
 
+  public static S3ClientRequest put(String key) {
+    return of(HttpMethod.PUT, key);
+  }
+
+  public static S3ClientRequest delete(String key) {
+    return of(HttpMethod.DELETE, key);
+  }
+
   public static S3ClientRequest post(String key) {
     return of(HttpMethod.POST, key);
   }

@@ -65,6 +65,7 @@ class CatalogFenceIT {
           "LIST_RECORDED_ORIGINS",
           "GET_TLS_IDENTITY",
           "SWAP_KEY_RING",
+          "LIST_STORAGE_CLASSES",
           "LIST_DRAINS",
           "LIST_ORIGIN_OWNERS",
           "CLAIM_ORIGINS",

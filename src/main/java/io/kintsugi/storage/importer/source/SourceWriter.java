@@ -9,7 +9,6 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
-import io.vertx.core.http.HttpMethod;
 import java.io.IOException;
 import java.util.Base64;
 import java.util.HashMap;
@@ -39,7 +38,7 @@ public final class SourceWriter {
   }
 
   public Future<?> setVersioning(String document) {
-    var request = S3ClientRequest.of(HttpMethod.PUT, "").withQuery("versioning", "");
+    var request = S3ClientRequest.put("").withQuery("versioning", "");
     return client
         .send(withXml(request, document), S3HttpClient.MAX_RESPONSE_BYTES)
         .map(client::requireSuccess);
@@ -64,8 +63,7 @@ public final class SourceWriter {
   }
 
   private Future<?> deleteOne(SourceVersion version, Map<SourceVersion, String> refusals) {
-    var request =
-        S3ClientRequest.of(HttpMethod.DELETE, version.key()).withQuery("versionId", version.id());
+    var request = S3ClientRequest.delete(version.key()).withQuery("versionId", version.id());
     return client
         .send(request, S3HttpClient.MAX_RESPONSE_BYTES)
         .onSuccess(response -> {
