@@ -24,7 +24,6 @@ import io.kintsugi.contract.importer.CatalogImportContract.SaveBucketClaim;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.ReplicationContract;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
-import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionContract.GetRetentionPolicy;
@@ -446,8 +445,8 @@ final class BucketPreparation {
   }
 
   /// Returns null in a dry run for a bucket that does not exist yet.
-  @Nullable ErasureLayout layout() {
-    return bucket == null ? null : bucket.layout();
+  @Nullable Bucket bucket() {
+    return bucket;
   }
 
   boolean isVersionedHere() {

@@ -257,7 +257,7 @@ final class ImportPass {
               preparation
                   .run(!resumed)
                   .compose(bucket -> {
-                    reserve.useLayout(preparation.layout());
+                    reserve.useBucket(preparation.bucket());
                     return work.run(bucket, preparation, catchUp).mapEmpty();
                   });
           return pass.stoppable(visited, source::close).andThen(_ -> source.close());

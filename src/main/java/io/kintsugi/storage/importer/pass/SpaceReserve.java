@@ -1,21 +1,17 @@
 package io.kintsugi.storage.importer.pass;
 
-import static java.util.Objects.requireNonNullElse;
-
-import io.kintsugi.common.capacity.BucketLayout;
-import io.kintsugi.common.capacity.PoolCapacity;
+import io.kintsugi.common.capacity.ClassCapacitiesLoader;
 import io.kintsugi.common.throttle.TaskLimiter;
 import io.kintsugi.common.units.SizeFormat;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.model.shard.ErasureLayout;
-import io.kintsugi.contract.origin.OriginCapacityContract;
-import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
 import io.kintsugi.contract.origin.OriginCapacityContract.OriginSpace;
-import io.kintsugi.contract.origin.OriginCapacityContract.PoolSpace;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.storage.importer.move.CopyDestination;
 import io.kintsugi.storage.importer.move.SharedDisks;
 import io.kintsugi.storage.importer.move.SharedDisks.Disk;
 import io.vertx.core.Future;
@@ -23,9 +19,11 @@ import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -58,7 +56,11 @@ final class SpaceReserve {
   /// What the copies since the last measurement may have taken, by disk.
   private final Map<String, Long> takenBytes = new HashMap<>();
 
+  /// The disks that were found to be shared, also those of another bucket's storage class.
+  private final Set<String> sharedIds = new HashSet<>();
+
   private SharedDisks shared = SharedDisks.NONE;
+  private @Nullable Bucket bucket;
   private ErasureLayout layout = new ErasureLayout(1, 0);
   private @Nullable Long measuredNanos;
   private @Nullable Throwable refusal;
@@ -73,8 +75,10 @@ final class SpaceReserve {
     this.minio = minio;
   }
 
-  void useLayout(@Nullable ErasureLayout ofBucket) {
-    layout = requireNonNullElse(ofBucket, layout);
+  /// Sets the bucket of the next copies, whose storage class decides which disks they fill.
+  void useBucket(@Nullable Bucket next) {
+    bucket = next;
+    measuredNanos = null;
   }
 
   /// Runs a copy once there is room. A move waits for the space that it has freed. Otherwise the
@@ -159,7 +163,7 @@ final class SpaceReserve {
   /// Counts the copy as started, or returns a disk that lacks room for it.
   private Future<Optional<Disk>> admit(long sizeBytes, int reserves) {
     boolean fresh = measuredNanos != null && pass.env().nanos() - measuredNanos < MAX_AGE.toNanos();
-    return (fresh && findFull(sizeBytes, reserves).isEmpty() ? Future.succeededFuture() : measure())
+    return (fresh && findFull(sizeBytes, reserves).isEmpty() ? Future.succeededFuture() : measure(bucket))
         .compose(_ -> {
           var full = findFull(sizeBytes, reserves);
           if (full.isEmpty()) {
@@ -194,38 +198,34 @@ final class SpaceReserve {
   }
 
   Future<PoolSurvey> survey() {
-    return measure()
-        .map(space -> {
-          var pool = new PoolCapacity(space);
-          var initial = pool.defaultLayout();
-          double usableBytes =
-              pool.free(new BucketLayout(initial, BucketLayout.Kind.DEGRADE)).usableBytes();
-          // The cast turns infinity into the largest value.
-          return new PoolSurvey(
-              initial, (long) (usableBytes / initial.k() * initial.shards()), shared);
-        });
+    return measure(null)
+        .map(destination -> new PoolSurvey(destination.layout(), destination.freeBytes(), shared))
+        // The next copy may go to another class.
+        .andThen(_ -> measuredNanos = null);
   }
 
-  private Future<PoolSpace> measure() {
+  private Future<CopyDestination> measure(@Nullable Bucket target) {
     var unfinished = List.copyOf(running);
-    return pass.request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace())
-        .compose(space -> {
+    return ClassCapacitiesLoader.load(pass.env().bus())
+        .map(pool -> CopyDestination.of(pool, target))
+        .compose(destination -> {
           if (!minio.isDetected()) {
-            return Future.succeededFuture(space);
+            return Future.succeededFuture(destination);
           }
           // Right after a start, no origin is known to be in service yet.
-          var serving = new PoolCapacity(space).members();
+          var serving = destination.origins();
           var storage = minio.readStorage();
           return probe(serving)
               .compose(disks ->
                   storage.map(source -> {
-                    var known = shared.disks().stream().map(Disk::id).collect(Collectors.toSet());
-                    shared = SharedDisks.find(disks, serving.size(), known, source.orElse(null));
+                    shared = SharedDisks.find(disks, serving.size(), sharedIds, source.orElse(null));
+                    shared.disks().forEach(disk -> sharedIds.add(disk.id()));
+                    layout = destination.largestShards();
                     measuredNanos = pass.env().nanos();
                     takenBytes.clear();
                     unfinished.forEach(this::take);
                     counted = unfinished.size();
-                    return space;
+                    return destination;
                   }));
         });
   }
