@@ -5,16 +5,22 @@ import io.kintsugi.common.capacity.StorageClassStatus;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.CauseBacklog;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.GetHealBacklog;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.HealBacklog;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.GetPolicies;
 import io.kintsugi.contract.metrics.MetricsContract;
 import io.kintsugi.contract.metrics.MetricsContract.GetPoolForecast;
 import io.kintsugi.contract.metrics.MetricsContract.PoolForecast;
+import io.kintsugi.contract.model.heal.HealCause;
 import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /// The part of the capacity report that describes each storage class. What cannot be fetched in
 /// time is null.
@@ -29,15 +35,28 @@ record StorageClassReport(MessageBus bus) {
         bus.request(MetricsContract.GET_POOL_FORECAST, new GetPoolForecast(), TIMEOUT_MILLIS)
             .map(PoolForecast::secondsByLayout)
             .otherwise(Map.of());
-    return Future.join(report, policies, forecast)
+    var failure =
+        bus.request(
+                CatalogRepairHistoryContract.GET_HEAL_BACKLOG, new GetHealBacklog(), TIMEOUT_MILLIS)
+            .map(StorageClassReport::findRestripeFailure)
+            .otherwise(Optional.empty());
+    return Future.join(report, policies, forecast, failure)
         .otherwiseEmpty()
         .map(_ ->
             StorageClassStatus.listAll(pool, buckets, report.result(), policies.result()).stream()
-                .map(status -> toJson(status, forecast.result()))
+                .map(status -> toJson(status, forecast.result(), failure.result()))
                 .toList());
   }
 
-  private static JsonObject toJson(StorageClassStatus status, Map<String, Long> forecast) {
+  /// Returns why restripes wait for a retry, unless others still succeed.
+  private static Optional<String> findRestripeFailure(HealBacklog backlog) {
+    return backlog.causes().stream()
+        .filter(queue -> queue.cause() == HealCause.RESTRIPE && queue.completedLastMinute() == 0)
+        .findFirst()
+        .map(CauseBacklog::reason);
+  }
+
+  private static JsonObject toJson(StorageClassStatus status, Map<String, Long> forecast, Optional<String> failure) {
     var room = status.room();
     var overflow = status.overflow();
     return new JsonObject()
@@ -53,12 +72,12 @@ record StorageClassReport(MessageBus bus) {
         .put("capacity_bytes", CapacityResource.toBytes(room.capacityBytes()))
         .put("usable_bytes", CapacityResource.toBytes(room.free().usableBytes()))
         .put("full_in_seconds", forecast.get(ClassCapacities.label(status.name(), room.layout())))
-        .put("contents", status.contents() == null ? null : toJson(status.contents()));
+        .put("contents", status.contents() == null ? null : toJson(status.contents(), failure));
   }
 
-  private static JsonObject toJson(StorageClassStatus.Contents contents) {
+  private static JsonObject toJson(StorageClassStatus.Contents contents, Optional<String> failure) {
     var reason = contents.waitReason();
-    return new JsonObject()
+    var json = new JsonObject()
         .put("objects", contents.objects())
         .put("bytes", contents.bytes())
         .put("survives_losses", contents.survivesLosses())
@@ -66,5 +85,9 @@ record StorageClassReport(MessageBus bus) {
         .put("waiting_bytes", contents.waitingBytes())
         .put("wait_code", reason == null ? null : reason.label())
         .put("wait_reason", reason == null ? null : reason.text());
+    if (reason == StorageClassStatus.WaitReason.QUEUED && failure.isPresent()) {
+      json.put("wait_code", "failing").put("wait_reason", "restripes are failing: " + failure.get());
+    }
+    return json;
   }
 }

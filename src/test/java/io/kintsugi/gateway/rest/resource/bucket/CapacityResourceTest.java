@@ -12,12 +12,16 @@ import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.BucketList;
 import io.kintsugi.contract.catalog.CatalogContract.ClassShare;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.CauseBacklog;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.HealBacklog;
 import io.kintsugi.contract.catalog.CatalogStorageClassContract;
 import io.kintsugi.contract.catalog.CatalogStorageClassContract.StorageClassList;
 import io.kintsugi.contract.catalog.LayoutContract;
 import io.kintsugi.contract.metrics.MetricsContract;
 import io.kintsugi.contract.metrics.MetricsContract.PoolForecast;
 import io.kintsugi.contract.model.bucket.LayoutMode;
+import io.kintsugi.contract.model.heal.HealCause;
 import io.kintsugi.contract.origin.OriginCapacityContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -133,6 +137,20 @@ class CapacityResourceTest extends RestFixture {
     stubs.fail(CatalogContract.GET_DURABILITY, KintsugiException.unavailable("counting"));
     var unknown = checkedGet("/api/v1/pool/capacity").getJsonArray("storage_classes");
     assertThat(unknown.getJsonObject(1).getMap()).containsEntry("contents", null);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"0, 'restripes are failing: disk error'", "1, queued for the background"})
+  void movesThatOnlyFailAreNotCalledQueued(long completed, String reason) {
+    givenClasses(false);
+    stubs.respondWith(
+        CatalogRepairHistoryContract.GET_HEAL_BACKLOG,
+        new HealBacklog(
+            List.of(new CauseBacklog(HealCause.RESTRIPE, 3, 0, completed, "disk error"))));
+
+    var standard =
+        checkedGet("/api/v1/pool/capacity").getJsonArray("storage_classes").getJsonObject(0);
+    assertThat(standard.getJsonObject("contents").getString("wait_reason")).isEqualTo(reason);
   }
 
   @Test
