@@ -122,8 +122,16 @@ public final class ClassCapacities {
   }
 
   /// Returns a room for each class and layout of the buckets, and one for each class without a
-  /// bucket. The one whose buckets have the most data comes first.
+  /// bucket. The one whose buckets have the most data comes first. The built-in class has none once
+  /// another is the default, because nothing is written to it then.
   public List<WriteRoom> rooms(List<Bucket> buckets) {
+    boolean usesStandard = classes.defaultClass().equals(STANDARD);
+    return roomsOfAllClasses(buckets).stream()
+        .filter(room -> usesStandard || !room.storageClass().equals(STANDARD))
+        .toList();
+  }
+
+  List<WriteRoom> roomsOfAllClasses(List<Bucket> buckets) {
     var members = buckets.stream().collect(Collectors.groupingBy(b -> classes.target(null, b)));
     var rooms = new ArrayList<WriteRoom>();
     for (var name : names(buckets)) {

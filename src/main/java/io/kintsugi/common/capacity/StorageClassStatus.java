@@ -81,7 +81,7 @@ public record StorageClassStatus(
     if (pool.classes().isEmpty()) {
       return List.of();
     }
-    var rooms = pool.rooms(buckets);
+    var rooms = pool.roomsOfAllClasses(buckets);
     return pool.names(buckets).stream()
         .map(name -> rooms.stream().filter(room -> room.storageClass().equals(name)).findFirst())
         .map(room -> of(pool, room.orElseThrow(), report, policies))

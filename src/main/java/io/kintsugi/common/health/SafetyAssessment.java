@@ -121,6 +121,7 @@ public final class SafetyAssessment {
         inputs.pool(),
         pool -> {
           addPool(pool.capacity(), pool.buckets());
+          addOriginsWithoutClass(pool.capacity());
           addClasses(
               StorageClassStatus.listAll(
                   pool.capacity(), pool.buckets(), inputs.buckets(), health.policies()));
@@ -316,6 +317,18 @@ public final class SafetyAssessment {
             .toList();
     long fixed = weak.stream().filter(bucket -> bucket.layoutMode() == LayoutMode.FIXED).count();
     add(SafetyCode.BUCKETS_UNDERPROTECTED, weak.stream().map(Bucket::name).toList(), fixed);
+  }
+
+  /// Nothing is written to the built-in class once another has taken the S3 name STANDARD.
+  private void addOriginsWithoutClass(ClassCapacities pool) {
+    var defaultClass = pool.classes().defaultClass();
+    if (!defaultClass.equals(StorageClass.STANDARD)) {
+      var unused = pool.of(StorageClass.STANDARD).members().stream();
+      add(
+          SafetyCode.ORIGIN_WITHOUT_CLASS,
+          unused.map(origin -> origin.state().id()).toList(),
+          defaultClass);
+    }
   }
 
   private void addClasses(List<StorageClassStatus> classes) {

@@ -2,12 +2,14 @@ package io.kintsugi.common.health;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.common.capacity.ClassCapacities;
 import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.common.health.HealthSurvey.HealthSnapshot;
 import io.kintsugi.common.health.SafetyFinding.Level;
 import io.kintsugi.common.health.SafetyInputs.PoolRoom;
 import io.kintsugi.common.health.SafetyInputs.Replication;
 import io.kintsugi.common.health.SafetyInputs.Source;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.alert.Alert;
 import io.kintsugi.contract.alert.AlertContract.ChannelInfo;
 import io.kintsugi.contract.alert.AlertContract.ChannelSettings;
@@ -378,6 +380,18 @@ public class SafetyAssessmentTest {
         .isEqualTo(
             "Your data is intact, but data cannot move into the storage class fast, because %s.",
             reason);
+  }
+
+  @Test
+  void originsOutsideEveryClassAreReportedOnceAClassIsTheDefault() {
+    var capacities = TestPools.withFastClass(10, false);
+    var fast = capacities.classes().defined().getFirst().withS3Names(List.of("STANDARD"));
+    pool =
+        new PoolRoom(
+            new ClassCapacities(capacities.space(), new StorageClasses(List.of(fast))), List.of());
+
+    assertThat(codes()).containsExactly("origin-without-class");
+    assertThat(assess().verdict().summary()).contains("h0", "are in no storage class");
   }
 
   @Test

@@ -4,12 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.e2e.support.NodeDatabase;
 import io.kintsugi.e2e.support.NodeLogs;
 import io.kintsugi.e2e.support.NodeS3Client;
 import io.kintsugi.e2e.support.RunningNode;
 import io.kintsugi.e2e.support.SimulatedHardware;
 import io.kintsugi.gateway.rest.OpenApiValidator;
 import io.kintsugi.gateway.rest.RestTestClient;
+import io.kintsugi.testing.ExpectedErrors;
 import io.kintsugi.tool.cli.CliResult;
 import java.net.URI;
 import java.nio.file.Files;
@@ -33,6 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// Manages the storage classes of a node with nine disks, of which its file declares three as
 /// `fast`.
 @ExtendWith({NodeLogs.class, SimulatedHardware.class})
+@ExpectedErrors("During originDoesNotInheritTheClassOfAFailedAttempt")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class StorageClassAdministrationIT {
   private static final byte[] CONTENT = NodeS3Client.randomBytes(1, 400_000);
@@ -232,6 +235,22 @@ class StorageClassAdministrationIT {
   }
 
   @Test
+  @Order(Order.DEFAULT + 1)
+  void originDoesNotInheritTheClassOfAFailedAttempt() throws Exception {
+    var database = new NodeDatabase(temp.resolve("data"));
+    var disk = Files.createDirectory(temp.resolve("usb"));
+    var add = "origins add usb local path=" + disk + " --accept-risk unmounted-disk";
+    database.execute("ALTER TABLE origin_definition ADD CONSTRAINT no_usb CHECK (origin_id <> 'usb')");
+    assertThat(run(add + " --storage-class fast").code()).isEqualTo(1);
+    database.execute("ALTER TABLE origin_definition DROP CONSTRAINT no_usb");
+
+    succeed(add);
+
+    assertThat(show("fast").path("origins").toString()).doesNotContain("usb");
+    succeed("origins remove usb --force");
+  }
+
+  @Test
   @Order(Order.DEFAULT + 2)
   void bucketMovesToAWeakerClassOnlyIfThatIsAccepted() throws Exception {
     succeed("buckets add photos");
@@ -270,8 +289,22 @@ class StorageClassAdministrationIT {
   }
 
   @Test
-  @Tag("long")
   @Order(Order.DEFAULT + 4)
+  void originOutsideEveryClassIsSaidToGetNoDataAndAddsNoRoom() throws Exception {
+    var disk = Files.createDirectory(temp.resolve("idle"));
+
+    var added = run("origins add idle local path=" + disk + " --accept-risk unmounted-disk");
+
+    assertThat(added.err()).contains("gets no data", "classes set archive --add-origin idle");
+    assertThat(run("status").out()).contains("in no storage class");
+    assertThat(node.rest().get("/api/v1/pool/capacity").path("layouts"))
+        .isNotEmpty()
+        .allSatisfy(room -> assertThat(room.path("layout").asText()).contains("@"));
+  }
+
+  @Test
+  @Tag("long")
+  @Order(Order.DEFAULT + 5)
   void refusedChangeInTheFileDoesNotKeepTheNodeDown() throws Exception {
     node.terminate();
     declare("layout = \"3+0\"");

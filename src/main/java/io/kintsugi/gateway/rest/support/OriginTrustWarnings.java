@@ -1,5 +1,7 @@
 package io.kintsugi.gateway.rest.support;
 
+import io.kintsugi.common.placement.StorageClasses;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.core.Pure;
@@ -11,14 +13,22 @@ public final class OriginTrustWarnings {
   private OriginTrustWarnings() {}
 
   /// Says what will be stored on an origin that was just added.
-  public static String forNewOrigin(OriginDefinition origin) {
+  public static String forNewOrigin(OriginDefinition origin, StorageClasses classes) {
     if (origin.holdsFiles()) {
       return "Its files stay plain files, which anyone with access to it can read.";
     }
-    return "Existing data will move to it too. "
+    return describeData(origin.id(), classes)
         + (origin.encryptsAtRest()
             ? "It is encrypted: without the cluster key it shows only sizes and times."
             : "It is not encrypted: anyone with access to it can read names, metadata and unencrypted objects.");
+  }
+
+  private static String describeData(String id, StorageClasses classes) {
+    return classes.classOfOrigin(id).equals(StorageClass.STANDARD)
+            && !classes.defaultClass().equals(StorageClass.STANDARD)
+        ? "It gets no data until you add it to a storage class ('kintsugi classes set %s --add-origin %s'). "
+            .formatted(classes.defaultClass(), id)
+        : "Existing data will move to it too. ";
   }
 
   /// Warns about shares and buckets that are not encrypted, even while they are drained or down.

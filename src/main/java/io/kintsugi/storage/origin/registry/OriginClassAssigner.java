@@ -1,5 +1,7 @@
 package io.kintsugi.storage.origin.registry;
 
+import static io.kintsugi.contract.model.shard.StorageClass.STANDARD;
+
 import io.kintsugi.common.placement.StorageClassRules;
 import io.kintsugi.contract.catalog.CatalogStorageClassContract;
 import io.kintsugi.contract.catalog.CatalogStorageClassContract.PutStorageClass;
@@ -12,8 +14,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// Puts a new origin into its storage class before the origin is stored, so that it never takes the
-/// data of another. A crash in between leaves a class that names an origin which does not exist,
-/// and that has no effect.
+/// data of another. A failure in between leaves a class that names an origin which does not exist.
+/// That has no effect, and the next origin with this id corrects it.
 record OriginClassAssigner(MessageBus bus, OriginRegistry registry, PoolChangeGuard guard) {
   /// Fails before the origin is touched if it cannot join the class.
   Future<?> check(CreateOrigin request) {
@@ -29,16 +31,16 @@ record OriginClassAssigner(MessageBus bus, OriginRegistry registry, PoolChangeGu
     return registry.reloadStorageClasses().map(classes -> classes.require(name));
   }
 
-  /// Runs `save`, which stores the origin, once the class names it.
+  /// Runs `save`, which stores the origin, once only the class `name` has it, or none for null.
   <T> Future<T> assignAndRun(String id, @Nullable String name, Supplier<Future<T>> save) {
-    if (name == null) {
+    if (name == null && registry.storageClasses().classOfOrigin(id).equals(STANDARD)) {
       return save.get();
     }
     return guard.runLocked(() ->
         registry
             .reloadStorageClasses()
             .compose(classes -> {
-              var target = classes.require(name);
+              var target = name == null ? STANDARD : classes.require(name);
               var changed =
                   classes.defined().stream()
                       .filter(each -> each.origins().contains(id) != each.name().equals(target))

@@ -168,7 +168,10 @@ public final class RegistryRequestHandler {
                 }))
         .compose(movedId ->
             movedId
-                .map(id -> classes.assignAndRun(id, request.storageClass(), () -> views.build(id)))
+                .map(id ->
+                    request.storageClass() == null
+                        ? views.build(id)
+                        : classes.assignAndRun(id, request.storageClass(), () -> views.build(id)))
                 .orElseGet(() -> createNew(definition, request)));
   }
 

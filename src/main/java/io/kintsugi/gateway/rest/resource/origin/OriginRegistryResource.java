@@ -1,8 +1,10 @@
 package io.kintsugi.gateway.rest.resource.origin;
 
+import io.kintsugi.common.capacity.ClassCapacitiesLoader;
 import io.kintsugi.common.capacity.DurationEstimator;
 import io.kintsugi.common.capacity.DurationEstimatorLoader;
 import io.kintsugi.common.config.OriginSettingText;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.origin.DrainAction;
 import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
@@ -118,10 +120,13 @@ public record OriginRegistryResource(RuntimeEnvironment env) {
     var request = httpRequest.body(body -> readCreate(body, httpRequest.acceptedRisks()));
     return env.bus()
         .request(OriginRegistryContract.CREATE_ORIGIN, request)
-        .map(view -> RestResponse.created(describeNew(view)));
+        .compose(view ->
+            ClassCapacitiesLoader.loadClasses(env.bus())
+                .otherwise(StorageClasses.NONE)
+                .map(classes -> RestResponse.created(describeNew(view, classes))));
   }
 
-  private static JsonObject describeNew(OriginView view) {
+  private static JsonObject describeNew(OriginView view, StorageClasses classes) {
     var checks =
         view.checks().stream()
             .map(check -> JsonObject.of("status", check.status().label(), "text", check.text()));
@@ -133,7 +138,7 @@ public record OriginRegistryResource(RuntimeEnvironment env) {
     return PoolJsonMapper.toJson(view)
         .put("checks", new JsonArray(checks.toList()))
         .put("warning", warning.isEmpty() ? null : warning)
-        .put("note", OriginTrustWarnings.forNewOrigin(view.definition()));
+        .put("note", OriginTrustWarnings.forNewOrigin(view.definition(), classes));
   }
 
   private static CreateOrigin readCreate(JsonFieldReader body, AcceptedRisks accepted) {
