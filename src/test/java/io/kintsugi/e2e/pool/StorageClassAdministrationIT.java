@@ -240,7 +240,8 @@ class StorageClassAdministrationIT {
     var database = new NodeDatabase(temp.resolve("data"));
     var disk = Files.createDirectory(temp.resolve("usb"));
     var add = "origins add usb local path=" + disk + " --accept-risk unmounted-disk";
-    database.execute("ALTER TABLE origin_definition ADD CONSTRAINT no_usb CHECK (origin_id <> 'usb')");
+    database.execute(
+        "ALTER TABLE origin_definition ADD CONSTRAINT no_usb CHECK (origin_id <> 'usb')");
     assertThat(run(add + " --storage-class fast").code()).isEqualTo(1);
     database.execute("ALTER TABLE origin_definition DROP CONSTRAINT no_usb");
 

@@ -163,7 +163,9 @@ final class SpaceReserve {
   /// Counts the copy as started, or returns a disk that lacks room for it.
   private Future<Optional<Disk>> admit(long sizeBytes, int reserves) {
     boolean fresh = measuredNanos != null && pass.env().nanos() - measuredNanos < MAX_AGE.toNanos();
-    return (fresh && findFull(sizeBytes, reserves).isEmpty() ? Future.succeededFuture() : measure(bucket))
+    return (fresh && findFull(sizeBytes, reserves).isEmpty()
+            ? Future.succeededFuture()
+            : measure(bucket))
         .compose(_ -> {
           var full = findFull(sizeBytes, reserves);
           if (full.isEmpty()) {
@@ -218,7 +220,8 @@ final class SpaceReserve {
           return probe(serving)
               .compose(disks ->
                   storage.map(source -> {
-                    shared = SharedDisks.find(disks, serving.size(), sharedIds, source.orElse(null));
+                    shared =
+                        SharedDisks.find(disks, serving.size(), sharedIds, source.orElse(null));
                     shared.disks().forEach(disk -> sharedIds.add(disk.id()));
                     layout = destination.largestShards();
                     measuredNanos = pass.env().nanos();

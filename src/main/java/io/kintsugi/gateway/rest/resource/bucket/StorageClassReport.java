@@ -56,7 +56,8 @@ record StorageClassReport(MessageBus bus) {
         .map(CauseBacklog::reason);
   }
 
-  private static JsonObject toJson(StorageClassStatus status, Map<String, Long> forecast, Optional<String> failure) {
+  private static JsonObject toJson(
+      StorageClassStatus status, Map<String, Long> forecast, Optional<String> failure) {
     var room = status.room();
     var overflow = status.overflow();
     return new JsonObject()
@@ -77,16 +78,18 @@ record StorageClassReport(MessageBus bus) {
 
   private static JsonObject toJson(StorageClassStatus.Contents contents, Optional<String> failure) {
     var reason = contents.waitReason();
-    var json = new JsonObject()
-        .put("objects", contents.objects())
-        .put("bytes", contents.bytes())
-        .put("survives_losses", contents.survivesLosses())
-        .put("waiting_objects", contents.waitingObjects())
-        .put("waiting_bytes", contents.waitingBytes())
-        .put("wait_code", reason == null ? null : reason.label())
-        .put("wait_reason", reason == null ? null : reason.text());
+    var json =
+        new JsonObject()
+            .put("objects", contents.objects())
+            .put("bytes", contents.bytes())
+            .put("survives_losses", contents.survivesLosses())
+            .put("waiting_objects", contents.waitingObjects())
+            .put("waiting_bytes", contents.waitingBytes())
+            .put("wait_code", reason == null ? null : reason.label())
+            .put("wait_reason", reason == null ? null : reason.text());
     if (reason == StorageClassStatus.WaitReason.QUEUED && failure.isPresent()) {
-      json.put("wait_code", "failing").put("wait_reason", "restripes are failing: " + failure.get());
+      json.put("wait_code", "failing")
+          .put("wait_reason", "restripes are failing: " + failure.get());
     }
     return json;
   }
