@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 @Pure
 public record CopyDestination(
     List<OriginSpace> origins, ErasureLayout layout, ErasureLayout largestShards, long freeBytes) {
-  /// @param bucket null for one that the import has yet to create
+  /// Returns the destination for a bucket, or with null for one that the import has yet to create.
   public static CopyDestination of(ClassCapacities pool, @Nullable Bucket bucket) {
     var classes = pool.classes();
     var first = bucket == null ? classes.defaultClass() : classes.target(null, bucket);
