@@ -37,8 +37,11 @@ public final class IamImportContract {
   ///
   /// @param unmatchedKeys those from an archive of an unknown server that work here, but not with
   ///   the same secret at the source
-  public record FollowedIam(List<String> changes, List<String> unmatchedKeys) {
+  /// @param widerLdapGroups the groups here that stand for a DN, and allow more than it has there
+  public record FollowedIam(
+      List<String> changes, List<String> unmatchedKeys, List<String> widerLdapGroups) {
     public FollowedIam {
+      widerLdapGroups = List.copyOf(widerLdapGroups);
       changes = List.copyOf(changes);
       unmatchedKeys = List.copyOf(unmatchedKeys);
     }

@@ -81,6 +81,7 @@ final class IamFollowPlan {
   private final Set<String> followedUsers = new HashSet<>();
   private final List<Function<IdentityTransaction, Future<?>>> steps = new ArrayList<>();
   private final List<Change> changes = new ArrayList<>();
+  private final List<String> widerLdapGroups;
 
   /// Blocks for as long as the translation of all policies takes.
   ///
@@ -122,6 +123,7 @@ final class IamFollowPlan {
           }
         });
     followedKeys.values().forEach(this::planKey);
+    widerLdapGroups = findWiderLdapGroups();
   }
 
   List<Change> changes() {
@@ -131,6 +133,35 @@ final class IamFollowPlan {
   /// Returns the working keys that this source may have revoked, or may never have had.
   List<String> unmatchedKeys(Instant now) {
     return unmatchedKeys.stream().filter(id -> IamImportPlan.works(existing, id, now)).toList();
+  }
+
+  List<String> widerLdapGroups() {
+    return widerLdapGroups;
+  }
+
+  /// Only its name ties a group to a DN of the source, so the operator decides what it loses.
+  private List<String> findWiderLdapGroups() {
+    var ldap = new MinioLdapMappings(archive, null);
+    var limits = new HashMap<String, List<String>>();
+    ldap.byDn()
+        .forEach((dn, mapping) ->
+            limits.put(
+                ldap.groupNameOf(dn),
+                policiesIn(mapping).stream().flatMap(name -> translate(name).stream()).toList()));
+    if (limits.isEmpty()) {
+      return List.of();
+    }
+    return existing.groups().values().stream()
+        .filter(group ->
+            group.name().startsWith(MinioLdapMappings.GROUP_PREFIX)
+                && !group.disabled()
+                && !archive.groups().containsKey(group.name())
+                && !PolicyIntersection.allowsNoMore(
+                    group.policies().stream().map(this::documentOf).toList(),
+                    limits.getOrDefault(group.name(), List.of())))
+        .map(group -> group.name())
+        .sorted()
+        .toList();
   }
 
   boolean isEmpty() {

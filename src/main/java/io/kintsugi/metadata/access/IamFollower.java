@@ -82,7 +82,8 @@ final class IamFollower {
                 plan.changes().stream()
                     .map(change -> change.subject() + ": " + change.reason())
                     .toList(),
-                plan.unmatchedKeys(env.clock().instant())));
+                plan.unmatchedKeys(env.clock().instant()),
+                plan.widerLdapGroups()));
   }
 
   private Future<IamFollowPlan> apply(MinioIamArchive archive, FollowIam request) {

@@ -298,10 +298,16 @@ final class IamImportPlan {
   }
 
   private IamItemOutcome planLdapMapping(String dn, List<String> notes) {
-    require(ldapGroups.contains(dn), "The group for its policies was not imported.");
+    var group = ldap.groupNameOf(dn);
+    require(
+        ldapGroups.contains(dn),
+        existing.groups().containsKey(group)
+            ? "The group %s has other rights here. Make them equal. %s"
+                .formatted(group, ldap.adviseOn(dn))
+            : "The group for its policies was not imported.");
     var mapped = ldap.mappedGroupOf(dn);
     require(mapped != null, ldap.adviseOn(dn));
-    if (!ldap.groupNameOf(dn).equals(mapped)) {
+    if (!group.equals(mapped)) {
       notes.add("[ldap.groups] gives it the group " + mapped + " instead.");
     }
     return IamItemOutcome.UNCHANGED;

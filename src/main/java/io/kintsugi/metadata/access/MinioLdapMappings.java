@@ -20,6 +20,8 @@ import org.jspecify.annotations.Nullable;
 /// Each DN becomes a local group with those policies. Nobody is in that group until an
 /// administrator adds it to `[ldap.groups]`, so a source cannot give a person rights by itself.
 final class MinioLdapMappings {
+  static final String GROUP_PREFIX = "ldap-";
+
   private static final int MAX_NAME_CHARS = 80;
   private static final int DIGEST_CHARS = 8;
 
@@ -77,7 +79,7 @@ final class MinioLdapMappings {
 
   private String shortNameOf(String dn) {
     var value = dn.substring(dn.indexOf('=') + 1).split("(?<!\\\\),", 2)[0];
-    return (groups.containsKey(dn) ? "ldap-" : "ldap-user-")
+    return (groups.containsKey(dn) ? GROUP_PREFIX : GROUP_PREFIX + "user-")
         + IamImportPlan.replaceInvalidCharacters(UntrustedText.truncate(value, MAX_NAME_CHARS))
             .replace('=', '-');
   }

@@ -75,6 +75,16 @@ class MinioLdapIT {
         report = cli(node, "import iam --dry-run " + work.resolve("s-iam-info.zip"));
         assertThat(report).contains("bobs-backup", "only temporary keys", bob);
         assertThat(new LoginClient(node).signIn("ann", passwordOf("ann")).status()).isEqualTo(403);
+
+        var finish = "import finish import-1 --accept-risk hidden-objects";
+        minio.run("mc idp ldap policy attach s writeonly --user " + person("bob"));
+        minio.run("mc idp ldap policy detach s readonly --user " + person("bob"));
+        assertThat(cli(node, finish))
+            .contains("group ldap-user-bob: It allows more here", "verification failed")
+            .contains("The group ldap-user-bob has other rights here", bob);
+        minio.run("mc idp ldap policy attach s readonly --user " + person("bob"));
+        minio.run("mc idp ldap policy detach s writeonly --user " + person("bob"));
+        assertThat(cli(node, finish)).contains("finished").doesNotContain("It allows more here");
       }
 
       var table =

@@ -553,6 +553,64 @@ class MinioMoveIT {
 
   @Test
   @Tag("long")
+  void finishThatReplacesTheFirstPassImportsTheUsers() throws Exception {
+    minio.run(
+        """
+        mc mb --with-versioning s/hurried
+        mc admin user add s hasty hasty-secret-key
+        """);
+    old.put("hurried", "key", new byte[400_000]);
+    put("hurried", "key", "current");
+
+    var id = begin(0, minio.url(), "--move --users --bucket hurried --limit 64KiB --detach");
+    run(0, "import finish " + id);
+
+    assertThat(run(0, "keys list")).contains("hasty");
+    assertThat(listHere("hurried")).hasSize(2);
+  }
+
+  @Test
+  @Tag("long")
+  void moveThatCannotGoOnNeverAdvisesDeletingWhatItHasMoved() throws Exception {
+    minio.run("mc mb --with-versioning s/emptied s/renamed");
+    put("emptied", "key", "only here");
+    old.client().deleteObject(r -> r.bucket("emptied").key("key"));
+    put("renamed", "key", "moved");
+    put("renamed", "key", "first");
+    var id = begin(0, minio.url(), "--move --bucket emptied --bucket renamed");
+    minio.run("mc rb s/emptied");
+
+    assertThat(run(1, "import sync " + id)).contains("exists only here");
+    run(0, "tasks cancel " + id);
+
+    put("renamed", "key", "second");
+    var copy = begin(1, minio.url(), "--merge --bucket renamed");
+    assertThat(run(1, "import sync " + copy)).contains("only a move can add");
+    run(0, "tasks cancel " + copy);
+    var url = minio.url().replace("127.0.0.1", "localhost");
+    var again = begin(1, url, "--move --merge --bucket renamed");
+    assertThat(run(1, "import sync " + again)).contains("another address");
+    run(0, "tasks cancel " + again);
+    run(0, "import finish " + begin(0, minio.url(), "--move --merge --bucket renamed"));
+    assertThat(listHere("renamed")).hasSize(3);
+  }
+
+  @Test
+  @Tag("long")
+  void finishOfAFolderAsksForHiddenObjectsBeforeItDeletes() throws Exception {
+    old.createBucket("folders");
+    put("folders", "one/key", "text");
+    var id = begin(0, minio.url(), "--move --bucket folders --prefix one/");
+
+    assertThat(run(1, "import finish " + id)).contains("were not looked for");
+    assertThat(list(old, "folders")).hasSize(1);
+
+    run(0, "import finish --accept-risk hidden-objects " + id);
+    assertThat(read("folders", "one/key")).isEqualTo("text");
+  }
+
+  @Test
+  @Tag("long")
   void nothingIsDeletedWhileACopyLacksAShard() throws Exception {
     minio.run("mc mb --with-versioning s/degraded");
     old.put("degraded", "key", new byte[300_000]);

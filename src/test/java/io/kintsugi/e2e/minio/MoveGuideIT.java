@@ -107,6 +107,7 @@ class MoveGuideIT {
       }
       old.client().deleteObject(r -> r.bucket("archive").key("in folder/gone"));
       old.put("uploads", "photo", new byte[300_000]);
+      old.put("archive", "back\\slash", "odd".getBytes(UTF_8));
       original = history(old);
     }
 
@@ -131,13 +132,15 @@ class MoveGuideIT {
       assertThat(run(variables + nextBlock())).contains("UNAVAILABLE FOR", "It fits");
 
       run(variables + nextBlock());
-      assertThat(history(old)).containsExactly("report 3 true");
+      assertThat(history(old)).containsExactly("odd true", "report 3 true");
 
       assertThat(run(variables + nextBlock())).contains("finished");
       assertThat(history(old)).isEmpty();
       assertThat(history(here)).isEqualTo(original);
       assertThat(app.get("uploads", "photo")).hasSize(300_000);
 
+      // A move leaves some buckets like this, and each version would overwrite the one before.
+      minio.run("mc version suspend s/archive");
       run(variables + nextBlock());
       assertThat(history(old)).isEqualTo(original);
       assertThat(history(here)).isEmpty();

@@ -13,6 +13,7 @@ import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.KeptVersionContract;
 import io.kintsugi.contract.importer.KeptVersionContract.DiscardKept;
 import io.kintsugi.contract.importer.KeptVersionContract.KeepVersion;
+import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
@@ -115,11 +116,14 @@ public final class KeySynchronizer {
       return Future.succeededFuture();
     }
     if (!comparison.foreign().isEmpty()) {
+      var movedMark = context.sourceId() + ImportAttributes.MOVED_SUFFIX;
       bucket.report(
           ImportIssueCode.CONFLICT,
           key,
           null,
-          "The key was written here, so the source's other versions are not imported.");
+          comparison.foreign().stream().allMatch(version -> movedMark.equals(version.source()))
+              ? "Versions of the key were moved here, so only a move can add to it. Cancel this import, and start a move with merge."
+              : "The key was written here, so the source's other versions are not imported.");
       return Future.succeededFuture();
     }
     var source = comparison.source();

@@ -23,6 +23,7 @@ public final class KeyAlignment {
   private final KeyComparison comparison;
   private final int appendFrom;
   private final boolean writtenHere;
+  private final boolean fromOtherAddress;
   private final Map<String, LocalVersion> unmatched = new HashMap<>();
   private Instant newestUnmatched = Instant.MIN;
 
@@ -36,6 +37,7 @@ public final class KeyAlignment {
             .filter(version -> requireNonNullElse(version.source(), "").startsWith(sourceId))
             .toList();
     writtenHere = own.size() < local.size();
+    fromOtherAddress = local.stream().allMatch(version -> version.source() != null);
     comparison = KeyComparison.of(source, own, sourceId);
     appendFrom = comparison.appendFrom();
     for (var version : own) {
@@ -65,7 +67,9 @@ public final class KeyAlignment {
   public @Nullable String findConflict(int index) {
     var version = source.get(index);
     if (writtenHere) {
-      return "The key was written here, so the source's other versions are not moved.";
+      return fromOtherAddress
+          ? "The key has versions from a source with another address. If that is the same server, cancel this move, and start one with that address and with merge."
+          : "The key was written here, so the source's other versions are not moved.";
     }
     if (index < appendFrom || version.modified().isBefore(newestUnmatched)) {
       return "It belongs before versions that are already here, and cannot be inserted.";

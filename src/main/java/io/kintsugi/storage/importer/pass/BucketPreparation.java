@@ -253,12 +253,12 @@ final class BucketPreparation {
     boolean merges =
         pass.row().source().merge()
             && (same
-                || pass.row().pass() == 1
+                || pass.isFirst()
                 || bucket.usage().objects() == 0
                 || pass.row().source().buckets().contains(name));
     if (!(own && same) && !merges) {
       throw conflict(
-          "A bucket of this name exists here. Delete it, or cancel the import and start one with merge.");
+          "A bucket of this name exists here. Cancel the import and start one with merge, or delete the bucket unless a move has filled it.");
     }
     if (claim != null && same) {
       imported.putAll(claim.settings());

@@ -324,9 +324,13 @@ final class ImportPass {
     if (policy.hold() != null && policy.hold().decision() != DeletionHold.Decision.OPEN) {
       return Future.succeededFuture();
     }
+    var advice =
+        pass.row().source().move()
+            ? "What was moved exists only here, so do not delete it. Restore it at the source, or keep the copies"
+            : "Restore it, delete it here, or keep the copies";
     var message =
-        "%s It was kept here, without imported lifecycle rules. Restore it, delete it here, or keep the copies (`kintsugi import sync %s --keep-copies %s`)."
-            .formatted(DeletionHold.Reason.VANISHED.describe(), pass.row().id(), name);
+        "%s It was kept here, without imported lifecycle rules. %s (`kintsugi import sync %s --keep-copies %s`)."
+            .formatted(DeletionHold.Reason.VANISHED.describe(), advice, pass.row().id(), name);
     var code = pass.kind().compares() ? ImportIssueCode.DIFFERENT : ImportIssueCode.CONFLICT;
     return pass.request(CatalogContract.GET_BUCKET, new GetBucket(name))
         .compose(_ -> BucketPreparation.removeImportedLifecycle(pass, claim))

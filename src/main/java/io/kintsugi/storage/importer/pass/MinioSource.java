@@ -241,11 +241,12 @@ final class MinioSource {
             return Future.succeededFuture();
           }
           var archive = Base64.getEncoder().encodeToString(zip.getBytes());
-          var request = new FollowIam(archive, sourceId(), pass.row().pass() == 1);
+          var request = new FollowIam(archive, sourceId(), pass.isFirst());
           return pass.request(IamImportContract.FOLLOW_IAM, request)
               .onSuccess(followed -> {
                 followed.changes().forEach(this::note);
                 followed.unmatchedKeys().forEach(this::reportUnmatched);
+                followed.widerLdapGroups().forEach(this::reportWiderGroup);
               })
               .mapEmpty();
         });
@@ -253,18 +254,25 @@ final class MinioSource {
 
   /// Only the operator knows whether the key belongs to another server, so a finish needs consent.
   private void reportUnmatched(String accessKey) {
+    reportWiderAccess(
+        "key %1$s: It was imported and works here, but the source lacks it or has another secret. If it was revoked there, disable it here (`kintsugi keys disable %1$s`). If it belongs to another server, finish the import as it is (`--accept-risk wider-access`)."
+            .formatted(accessKey));
+  }
+
+  private void reportWiderGroup(String group) {
+    reportWiderAccess(
+        "group %s: It allows more here than its directory group or person now has in MinIO. Change its policies here, or finish the import as it is (`--accept-risk wider-access`)."
+            .formatted(group));
+  }
+
+  private void reportWiderAccess(String message) {
     boolean fails =
         pass.kind().compares()
             && pass.isFinishing()
             && !pass.row().lastSearch().accepted().contains(Risk.WIDER_ACCESS);
     pass.tally()
         .report(
-            fails ? ImportIssueCode.DIFFERENT : ImportIssueCode.RIGHTS,
-            "",
-            null,
-            null,
-            "key %1$s: It was imported and works here, but the source lacks it or has another secret. If it was revoked there, disable it here (`kintsugi keys disable %1$s`). If it belongs to another server, finish the import as it is (`--accept-risk wider-access`)."
-                .formatted(accessKey));
+            fails ? ImportIssueCode.DIFFERENT : ImportIssueCode.RIGHTS, "", null, null, message);
   }
 
   private String sourceId() {
@@ -283,7 +291,7 @@ final class MinioSource {
                 IamImportContract.IMPORT_IAM,
                 new ImportIam(
                     archive, sourceKey, dryRun, pass.writes() ? null : policies, creator, limits));
-    boolean first = pass.row().pass() == 1;
+    boolean first = pass.isFirst();
     return run.apply(true, new SourceLimits(first || !source.users(), List.of(), List.of()))
         .compose(report -> {
           if (!source.users()

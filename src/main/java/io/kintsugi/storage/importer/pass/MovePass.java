@@ -124,7 +124,7 @@ final class MovePass {
     return guard
         .inspect()
         .compose(_ ->
-            pass.writes() && pass.row().pass() == 1
+            pass.writes() && pass.isFirst()
                 ? guard.requireOtherStore().map(guard)
                 : Future.succeededFuture(guard));
   }
@@ -149,6 +149,7 @@ final class MovePass {
 
   private Future<?> moveOld(
       BucketContext bucket, BucketPreparation preparation, int bucketsDone, String afterKey) {
+    noteHidingPrefix();
     return guard(bucket, preparation)
         .compose(guard ->
             new BucketMover(pass, bucket, preparation, reserve, guard, Sweep.OLD)
@@ -192,12 +193,17 @@ final class MovePass {
                 : listAgain(movers, listings + 1));
   }
 
-  /// What has left the source was compared before it did.
-  private Future<?> verify(BucketContext bucket, int bucketsDone, String afterKey) {
-    // An object outside the prefix can hide keys within it.
-    if (pass.isFinishing() && minio.isDetected() && pass.row().source().prefix().contains("/")) {
+  /// An object outside the prefix can hide keys within it. The first pass records that, so that the
+  /// finish asks for a search before it takes any object from the applications.
+  private void noteHidingPrefix() {
+    if (minio.isDetected() && pass.row().source().prefix().contains("/")) {
       pass.tally().recordHidingSource();
     }
+  }
+
+  /// What has left the source was compared before it did.
+  private Future<?> verify(BucketContext bucket, int bucketsDone, String afterKey) {
+    noteHidingPrefix();
     var walker =
         new SourceKeyWalker(pass, bucket, (source, local) -> verifyKey(bucket, source, local));
     return walker

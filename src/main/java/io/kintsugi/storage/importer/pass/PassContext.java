@@ -70,6 +70,12 @@ final class PassContext extends CopyContext {
     return tally;
   }
 
+  /// Returns whether the consent given at the start, to users and merges, covers this pass. A sync
+  /// or a finish replaces the running pass of a move, and so can take the place of the first.
+  boolean isFirst() {
+    return row.pass() == 1 || (row.source().move() && !tally.hasEndedCopyPass());
+  }
+
   /// Returns whether `import finish` has asked for this pass.
   boolean isFinishing() {
     return row.steps().size() > 1

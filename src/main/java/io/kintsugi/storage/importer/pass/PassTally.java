@@ -383,6 +383,11 @@ final class PassTally {
     return toReport(now, bucketsTotal, null, null, counts(), issues);
   }
 
+  /// Returns whether a pass that copies has ever reached its end.
+  boolean hasEndedCopyPass() {
+    return caughtUp != null || incomplete;
+  }
+
   boolean hasAdvanced() {
     return !checkpoint().counts().equals(startCounts);
   }
