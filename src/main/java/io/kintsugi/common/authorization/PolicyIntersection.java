@@ -86,6 +86,12 @@ public final class PolicyIntersection {
     return allowancesOf(policies).stream().allMatch(each -> each.isWithin(permitted));
   }
 
+  /// Returns whether `policies` have each Deny statement of `limits`.
+  public static boolean deniesNoLess(List<String> policies, List<String> limits) {
+    var denials = new HashSet<>(statementsOf(policies, "Deny").toList());
+    return statementsOf(limits, "Deny").allMatch(denials::contains);
+  }
+
   /// Returns a policy that allows what both `policies` and `limits` allow, and denies what either
   /// denies. Throws [IllegalArgumentException] if that is too large.
   ///

@@ -148,20 +148,29 @@ final class IamFollowPlan {
             limits.put(
                 ldap.groupNameOf(dn),
                 policiesIn(mapping).stream().flatMap(name -> translate(name).stream()).toList()));
-    if (limits.isEmpty()) {
+    var held = new HashMap<String, List<String>>();
+    for (var group : existing.groups().values()) {
+      if (group.name().startsWith(MinioLdapMappings.GROUP_PREFIX)
+          && !group.disabled()
+          && !archive.groups().containsKey(group.name())) {
+        held.put(group.name(), group.policies().stream().map(this::documentOf).toList());
+      }
+    }
+    if (held.isEmpty()) {
       return List.of();
     }
-    return existing.groups().values().stream()
-        .filter(group ->
-            group.name().startsWith(MinioLdapMappings.GROUP_PREFIX)
-                && !group.disabled()
-                && !archive.groups().containsKey(group.name())
-                && !PolicyIntersection.allowsNoMore(
-                    group.policies().stream().map(this::documentOf).toList(),
-                    limits.getOrDefault(group.name(), List.of())))
-        .map(group -> group.name())
+    // A DN that has no group here may have a Deny for the members of the others.
+    return Stream.concat(held.keySet().stream(), limits.keySet().stream())
+        .distinct()
+        .filter(name ->
+            isWider(held.getOrDefault(name, List.of()), limits.getOrDefault(name, List.of())))
         .sorted()
         .toList();
+  }
+
+  private static boolean isWider(List<String> policies, List<String> limits) {
+    return !PolicyIntersection.allowsNoMore(policies, limits)
+        || !PolicyIntersection.deniesNoLess(policies, limits);
   }
 
   boolean isEmpty() {

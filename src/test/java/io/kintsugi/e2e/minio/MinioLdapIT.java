@@ -32,6 +32,11 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 @ExtendWith(NodeLogs.class)
 class MinioLdapIT {
   private static final Pattern TABLE_ENTRY = Pattern.compile("has: \"([^\"]+)\" = \"([^\"]+)\"");
+  private static final String DENY_DELETES =
+      """
+      {"Version": "2012-10-17", "Statement": [
+        {"Effect": "Deny", "Action": "s3:DeleteObject", "Resource": "arn:aws:s3:::shared/*"}]}
+      """;
 
   @TempDir private Path work;
 
@@ -84,6 +89,22 @@ class MinioLdapIT {
             .contains("The group ldap-user-bob has other rights here", bob);
         minio.run("mc idp ldap policy attach s readonly --user " + person("bob"));
         minio.run("mc idp ldap policy detach s writeonly --user " + person("bob"));
+
+        Files.writeString(work.resolve("deny.json"), DENY_DELETES);
+        minio.run("mc admin policy create s keep deny.json");
+        minio.run("mc idp ldap policy attach s keep --user " + person("bob"));
+        minio.run("mc idp ldap policy attach s keep --group " + group("inner"));
+        assertThat(cli(node, finish))
+            .contains("group ldap-user-bob: It allows", "group ldap-inner: It allows");
+        minio.run("mc idp ldap policy detach s keep --group " + group("inner"));
+
+        var team = "s readwrite --group '%s'".formatted(group("Storage Team"));
+        minio.run("mc idp ldap policy detach " + team);
+        minio.run("mc idp ldap policy detach s keep readonly --user " + person("bob"));
+        assertThat(cli(node, finish))
+            .contains("group ldap-user-bob: It allows", "verification failed");
+        minio.run("mc idp ldap policy attach " + team);
+        minio.run("mc idp ldap policy attach s readonly --user " + person("bob"));
         assertThat(cli(node, finish)).contains("finished").doesNotContain("It allows more here");
       }
 

@@ -261,7 +261,7 @@ final class MinioSource {
 
   private void reportWiderGroup(String group) {
     reportWiderAccess(
-        "group %s: It allows more here than its directory group or person now has in MinIO. Change its policies here, or finish the import as it is (`--accept-risk wider-access`)."
+        "group %s: It allows more here than its directory group or person now has in MinIO, or lacks one of their Deny statements. Give it the same policies here, or finish the import as it is (`--accept-risk wider-access`)."
             .formatted(group));
   }
 
