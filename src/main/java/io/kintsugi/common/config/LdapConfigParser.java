@@ -88,7 +88,8 @@ public final class LdapConfigParser {
         groupFilter(settings.text(null, "GROUP_FILTER", table.groupFilter(), "(member=%d)")),
         settings.isOn(null, "NESTED_GROUPS", table.nestedGroups(), true),
         groups(split(settings.text(null, "GROUPS", null, "")), table),
-        checkInterval(settings.text(null, "CHECK_INTERVAL", table.checkInterval(), "1min")));
+        checkInterval(settings.text(null, "CHECK_INTERVAL", table.checkInterval(), "1min"))
+            .toMillis());
   }
 
   /// A DN contains commas, so lists are separated by semicolons.

@@ -1,6 +1,5 @@
 package io.kintsugi.contract.access;
 
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -24,7 +23,7 @@ public record LdapSettings(
     String groupFilter,
     boolean nestedGroups,
     Map<String, String> groups,
-    Duration checkInterval) {
+    long checkIntervalMillis) {
   public enum Transport {
     LDAPS,
     START_TLS,

@@ -50,7 +50,8 @@ final class LdapFollower {
             TaskKind.LDAP_CHECK,
             () -> client == null ? Future.succeededFuture() : check(client));
     if (client != null) {
-      job.every(client.settings().checkInterval()).firstAfter(Duration.ofMillis(1));
+      job.every(Duration.ofMillis(client.settings().checkIntervalMillis()))
+          .firstAfter(Duration.ofMillis(1));
     }
   }
 

@@ -79,6 +79,7 @@ class RequestOptionsTest {
       PutBucketNotificationConfiguration Id|Topic|Queue|CloudFunction|Event|Name|Value
       PutBucketLifecycleConfiguration ID|Status|Prefix|Key|Value|ObjectSize(Greater|Less)Than|Date|Days
       PutBucketLifecycleConfiguration ExpiredObjectDeleteMarker|NoncurrentDays|NewerNoncurrentVersions|DaysAfterInitiation
+      PutBucketLifecycleConfiguration StorageClass|x-amz-transition-default-minimum-object-size
       PutObjectLockConfiguration ObjectLockEnabled|Mode|Days|Years
       PutObjectRetention Mode|RetainUntilDate
       """;

@@ -33,6 +33,7 @@ class AllCommandsTest {
   /// Invocations that placeholders for the required arguments do not reach.
   private static final List<String> VARIANTS =
       List.of(
+          "buckets set b --storage-class fast --dry-run",
           "system logging --set scan=debug",
           "policy scan --set a=1",
           "policy heal --set a=1",

@@ -42,6 +42,7 @@ class DashboardCoverageTest {
           "POST /metrics/batch", INGEST,
           "POST /insert", INGEST,
           "POST /api/v1/write", INGEST,
+          "POST /api/v1/login/ldap/key", "The command line gets a temporary key with it",
           "POST /compute", "The query page gets the same results from GET /aggregate",
           "POST /api/v1/monitoring/alerts", "Other systems report their alerts with it");
 
