@@ -101,12 +101,10 @@ create_cache() (
     || give_up "there is no space"
 )
 
-# Runs a JVM without the user's settings. The JVM that then writes the cache fails if its table of method
-# types grows past 24,576 entries. A small young generation clears the unused ones in time.
+# Runs a JVM without the user's settings.
 record_cache() {
   env -i PATH="$PATH" HOME="$PWD" LC_CTYPE="$LC_CTYPE" KINTSUGI_HOME="$home" KINTSUGI_VERTICLES="$home/verticles.json" \
-    MALLOC_ARENA_MAX=2 JDK_AOT_VM_OPTIONS=-Xmn8m \
-    timeout --foreground -k 30 600 "$JAVA_HOME/bin/java" -XX:AOTCacheOutput=cache.aot "$@"
+    MALLOC_ARENA_MAX=2 timeout --foreground -k 30 600 "$JAVA_HOME/bin/java" -XX:AOTCacheOutput=cache.aot "$@"
 }
 
 # Call this after find_cache has failed. The second argument is the number of seconds for which this

@@ -306,7 +306,6 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
   private static void isolateEnvironment(ProcessBuilder builder) {
     builder.environment().keySet().removeIf(name -> name.startsWith("KINTSUGI_"));
     builder.environment().put("KINTSUGI_PARENT", Long.toString(ProcessHandle.current().pid()));
-    builder.environment().put("JDK_AOT_VM_OPTIONS", "-Xmn8m"); // See bin/class-cache.sh.
     // Tests put small disks beside plain directories on purpose.
     builder.environment().put("KINTSUGI_ACCEPT_RISK", "unmounted-disk");
   }

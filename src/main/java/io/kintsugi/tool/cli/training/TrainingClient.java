@@ -15,6 +15,7 @@ import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 
 /// Sends everyday requests to the node of a training run, and fails on an unexpected status. The
@@ -22,20 +23,9 @@ import java.util.Map;
 public final class TrainingClient {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
-  /// What the dashboard's main pages and the CLI read, relative to `/api/v1/`.
-  private static final String READS =
-      """
-      /readyz / /status/health /admin/catalog /admin/scan?limit=10 /admin/heal?limit=50
-      /admin/heal/queue /admin/cluster-key /admin/verticles session session/buckets health
-      durability?order=risk&limit=200 durability/trees origins pool pool/capacity nodes gc tasks
-      outages buckets?limit=200 buckets?deleted=true bucket-exposure?names=declared buckets/declared
-      buckets/declared/rights buckets/declared/settings buckets/declared/uploads
-      buckets/declared/objects?limit=100&delimiter=/ buckets/declared/versions?limit=51
-      buckets/declared/object?key=small buckets/declared/shards?key=small trees trees/tree
-      trees/tree/files?limit=100&delimiter=/ users groups access-policies keys?limit=200
-      tokens?limit=200 audit?limit=100 monitoring/alerts?state=firing monitoring/rules
-      monitoring/history?metrics=gateway_transfers&statistic=sum requests imports replication
-      """;
+  /// What probes and scripts read, relative to `/api/v1/`. The dashboard's calls would take the
+  /// cache past a limit of the JVM; see docs/design/start.md.
+  private static final List<String> READS = List.of("/readyz", "/status/health", "buckets");
 
   private final URI api;
   private final HttpClient http;
@@ -55,7 +45,7 @@ public final class TrainingClient {
     s3.run();
     client.callRest("POST", "buckets/rest", "{}");
     client.callRest("DELETE", "buckets/rest", "");
-    for (var path : READS.strip().split("\\s+", -1)) {
+    for (var path : READS) {
       client.callRest("GET", path, "");
     }
   }
