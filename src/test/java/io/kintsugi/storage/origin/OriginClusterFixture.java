@@ -21,6 +21,7 @@ import io.kintsugi.contract.catalog.CatalogNodeContract.DropNode;
 import io.kintsugi.contract.catalog.CatalogNodeContract.RecordNodes;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.metadata.JournalContract;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -85,6 +86,7 @@ final class OriginClusterFixture implements AutoCloseable {
           CatalogRegistryContract.COUNT_USAGE,
           CatalogRegistryContract.COUNT_DEPENDENT_DATA,
           CatalogContract.LIST_BUCKETS,
+          CatalogStorageClassContract.LIST_STORAGE_CLASSES,
           CatalogTreeContract.LOAD_TREES,
           CatalogPolicyContract.LIST_POLICY_ROWS,
           CatalogLeaseContract.ACQUIRE_LEASE,
