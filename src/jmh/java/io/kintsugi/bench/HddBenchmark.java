@@ -35,7 +35,8 @@ public final class HddBenchmark implements Callable<Integer> {
 
   @Parameters(
       paramLabel = "CELL",
-      description = "Names or glob patterns, such as 'get-64m-*'. Default: all but idle-1m-idle and those of storage classes.")
+      description =
+          "Names or glob patterns, such as 'get-64m-*'. Default: all but idle-1m-idle and those of storage classes.")
   private List<String> patterns = new ArrayList<>();
 
   @Option(names = "--only", description = "Run one side: kintsugi, or peer (also called minio).")
@@ -123,7 +124,9 @@ public final class HddBenchmark implements Callable<Integer> {
   private void measure(List<HddCell> group, HddRig.Side side, Path model, HddReport report)
       throws Exception {
     try (var cleanup = new CleanupStack()) {
-      var workloads = new HddWorkloads(new HddRig(side, model, options, group.getFirst().isAllFast(), cleanup), options);
+      var workloads =
+          new HddWorkloads(
+              new HddRig(side, model, options, group.getFirst().isAllFast(), cleanup), options);
       for (var cell : group) {
         report.add(cell, side.name(), workloads.measure(cell));
       }
@@ -156,10 +159,11 @@ public final class HddBenchmark implements Callable<Integer> {
         problems.add(side.isKintsugi() ? "Cannot find " + side.program() : MinioStore.MISSING);
       }
     }
-    if (cells.stream().anyMatch(HddCell::usesFastDisks) && !sides.stream().allMatch(HddRig.Side::isKintsugi)) {
-problems.add("MinIO has no storage classes; add --only kintsugi.");
-}
-for (var pattern : patterns) {
+    if (cells.stream().anyMatch(HddCell::usesFastDisks)
+        && !sides.stream().allMatch(HddRig.Side::isKintsugi)) {
+      problems.add("MinIO has no storage classes; add --only kintsugi.");
+    }
+    for (var pattern : patterns) {
       if (cells.stream().noneMatch(cell -> cell.matches(pattern))) {
         problems.add("No cell matches " + pattern + "; --help lists them.");
       }

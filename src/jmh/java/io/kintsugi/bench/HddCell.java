@@ -1,9 +1,9 @@
 package io.kintsugi.bench;
 
-import java.util.EnumSet;
 import java.nio.file.FileSystems;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
@@ -22,13 +22,17 @@ record HddCell(Operation operation, String size, String variant) {
     SCAN,
     DEEP,
     REBUILD,
-    GC, IDLE,
-/// From the fast storage class to the hard disks.
-TRANSITION,
-/// In a bucket of the fast storage class.
-FASTPUT, FASTGET,
-/// In a pool of only the fast disks.
-ALLFASTPUT, ALLFASTGET }
+    GC,
+    IDLE,
+    /// From the fast storage class to the hard disks.
+    TRANSITION,
+    /// In a bucket of the fast storage class.
+    FASTPUT,
+    FASTGET,
+    /// In a pool of only the fast disks.
+    ALLFASTPUT,
+    ALLFASTGET
+  }
 
   enum Clients {
     IDLE,
@@ -41,13 +45,17 @@ ALLFASTPUT, ALLFASTGET }
       List.of(
           group("put-64m-1,4,16 multipart-64m-8 getparts-64m-1"),
           group("put-4k-1,16 put-128k-1,16 put-256k-1,16 put-1m-1,16 put-4m-1,16 put-1m-64"),
-          group("get-64m-1,4,16 deep-64m-idle,load,polled rebuild-64m-idle,load,polled" + " transition-64m-idle"),
+          group(
+              "get-64m-1,4,16 deep-64m-idle,load,polled rebuild-64m-idle,load,polled"
+                  + " transition-64m-idle"),
           group(
               "get-1m-1,16 quiet-1m-load scan-1m-idle,load deep-1m-idle,load,polled"
                   + " rebuild-1m-idle,load,polled transition-1m-idle,load"
- + " delete-1m-16 gc-1m-idle"),
+                  + " delete-1m-16 gc-1m-idle"),
           group("get-256k-1,16 get-4k-1,16"),
-          group("fastput-4k-16 fastget-4k-16"), group("allfastput-4k-16 allfastget-4k-16"), group("idle-1m-idle"));
+          group("fastput-4k-16 fastget-4k-16"),
+          group("allfastput-4k-16 allfastget-4k-16"),
+          group("idle-1m-idle"));
 
   private static List<HddCell> group(String names) {
     var cells = new ArrayList<HddCell>();

@@ -62,8 +62,11 @@ final class HddReport {
         cells.stream().flatMap(cell -> sides.stream().map(side -> new Row(cell, side))).toList();
     printRates(rows);
     printBackgroundWork(rows.stream().filter(row -> row.cell().coversWholeDisk()).toList());
-    printStorageClasses(rows.stream().filter(row -> row.cell().usesFastDisks() && !row.cell().isAllFast()).toList());
-if (sides.size() == 2) {
+    printStorageClasses(
+        rows.stream()
+            .filter(row -> row.cell().usesFastDisks() && !row.cell().isAllFast())
+            .toList());
+    if (sides.size() == 2) {
       printRatios();
     }
   }
@@ -116,17 +119,25 @@ if (sides.size() == 2) {
     if (rows.isEmpty()) {
       return;
     }
-    print("%n%-28s %-19s %8s %8s %18s", "storage classes", "against", "by MB/s", "by op/s", "GET against quiet");
+    print(
+        "%n%-28s %-19s %8s %8s %18s",
+        "storage classes", "against", "by MB/s", "by op/s", "GET against quiet");
     for (var row : rows) {
       var cell = row.cell();
-      var operation = switch (cell.operation()) {
-        case FASTPUT -> HddCell.Operation.ALLFASTPUT;
-        case FASTGET -> HddCell.Operation.ALLFASTGET;
-        default -> HddCell.Operation.REBUILD;
-      };
+      var operation =
+          switch (cell.operation()) {
+            case FASTPUT -> HddCell.Operation.ALLFASTPUT;
+            case FASTGET -> HddCell.Operation.ALLFASTGET;
+            default -> HddCell.Operation.REBUILD;
+          };
       var baseline = new Row(new HddCell(operation, cell.size(), cell.variant()), row.side());
-      var quiet = new Row(new HddCell(HddCell.Operation.QUIET, cell.size(), cell.variant()), row.side());
-      print("%-19s %-8s %-19s %8s %8s %18s", cell, row.side(), baseline.cell(),
+      var quiet =
+          new Row(new HddCell(HddCell.Operation.QUIET, cell.size(), cell.variant()), row.side());
+      print(
+          "%-19s %-8s %-19s %8s %8s %18s",
+          cell,
+          row.side(),
+          baseline.cell(),
           optional("%.2f", ratio(row, baseline, HddResult::megabytesPerSecond)),
           optional("%.2f", ratio(row, baseline, HddResult::perSecond)),
           optional("%.2f", ratio(row, quiet, HddResult::medianGetMillis)));

@@ -12,15 +12,16 @@ final class HddRig {
 
   private static final int FAST_DISKS = 3;
 
-private final HddOptions options;
-private final Path root;
-private final List<Path> fastDisks = new ArrayList<>();
+  private final HddOptions options;
+  private final Path root;
+  private final List<Path> fastDisks = new ArrayList<>();
   private final List<EmulatedDisk> disks = new ArrayList<>();
   private final HddServer server;
 
   /// @param model the compiled disk model, whose directory also receives the mount points
   /// @param allFast whether the server gets the fast disks instead of the emulated ones
-HddRig(Side side, Path model, HddOptions options, boolean allFast, CleanupStack cleanup) throws Exception {
+  HddRig(Side side, Path model, HddOptions options, boolean allFast, CleanupStack cleanup)
+      throws Exception {
     this.options = options;
     root = Files.createDirectory(model.resolveSibling("rig"));
     cleanup.push(() -> Files.delete(root));
@@ -40,7 +41,13 @@ HddRig(Side side, Path model, HddOptions options, boolean allFast, CleanupStack 
     var log = logs.resolve(side.name() + ".log");
     server =
         side.isKintsugi()
-            ? new KintsugiHddServer(side.program(), dataDisks(), allFast ? fastDisks() : dataDisks().stream().map(EmulatedDisk::store).toList(), data, log, options)
+            ? new KintsugiHddServer(
+                side.program(),
+                dataDisks(),
+                allFast ? fastDisks() : dataDisks().stream().map(EmulatedDisk::store).toList(),
+                data,
+                log,
+                options)
             : new MinioHddServer(side.program(), dataDisks(), logs);
     var models = ProcessHandle.current().descendants().toList();
     cleanup.push(server::stopDaemons);
@@ -62,7 +69,8 @@ HddRig(Side side, Path model, HddOptions options, boolean allFast, CleanupStack 
     return server;
   }
 
-  /// Returns directories in memory, each on a file system of its own. They are unmounted with the root.
+  /// Returns directories in memory, each on a file system of its own. They are unmounted with the
+  /// root.
   List<Path> fastDisks() throws Exception {
     while (fastDisks.size() < FAST_DISKS) {
       var mountPoint = Files.createDirectory(root.resolve("f" + fastDisks.size()));

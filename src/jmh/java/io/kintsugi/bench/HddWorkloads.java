@@ -1,6 +1,5 @@
 package io.kintsugi.bench;
 
-import java.util.stream.Stream;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -19,6 +18,7 @@ import java.util.function.IntUnaryOperator;
 import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Prepares and measures the cells of one group.
@@ -33,9 +33,9 @@ final class HddWorkloads {
   private static final int BACKGROUND_TIMEOUT_SECONDS = 400;
   private static final String DATA = "/" + HddServer.BUCKET;
   private static final String FAST_BUCKET = "quick";
-private static final int FAST_KEYS = 2048;
-private static final int TRANSITION_BYTES = 512 * MIB;
-private static final String POLLED_KEY = "/other/polled";
+  private static final int FAST_KEYS = 2048;
+  private static final int TRANSITION_BYTES = 512 * MIB;
+  private static final String POLLED_KEY = "/other/polled";
   private static final Pattern EXTENTS = Pattern.compile("(\\d+) extents? found");
 
   private final HddRig rig;
@@ -52,7 +52,7 @@ private static final String POLLED_KEY = "/other/polled";
 
   private boolean warm;
   private boolean deleted;
-private boolean hasFastObjects;
+  private boolean hasFastObjects;
 
   HddWorkloads(HddRig rig, HddOptions options) throws Exception {
     this.rig = rig;
@@ -79,9 +79,9 @@ private boolean hasFastObjects;
           case REBUILD -> rebuild(cell);
           case GC -> collectGarbage(cell);
           case IDLE -> idle(cell);
-case TRANSITION -> transition(cell);
-case FASTPUT, ALLFASTPUT -> putFast(cell);
-case FASTGET, ALLFASTGET -> getFast(cell);
+          case TRANSITION -> transition(cell);
+          case FASTPUT, ALLFASTPUT -> putFast(cell);
+          case FASTGET, ALLFASTGET -> getFast(cell);
         };
     rig.disableDelays();
     s3.reset();
@@ -234,7 +234,8 @@ case FASTGET, ALLFASTGET -> getFast(cell);
     var bucket = cell.toString();
     int count = Math.max(16, TRANSITION_BYTES / cell.sizeBytes());
     createFastBucket(bucket);
-    BenchTasks.repeat(count, options.writers, i -> s3.put("/" + bucket + "/" + i, cell.sizeBytes()));
+    BenchTasks.repeat(
+        count, options.writers, i -> s3.put("/" + bucket + "/" + i, cell.sizeBytes()));
     List<String> keys = List.of();
     if (cell.clients() != HddCell.Clients.IDLE) {
       keys = storeObjects(cell);
@@ -247,16 +248,24 @@ case FASTGET, ALLFASTGET -> getFast(cell);
       var target = rig.dataDisks().getFirst();
       double lateBytes = target.counters().writtenBytes() + (0.7 * count * shardBytes(cell));
       kintsugi.setStorageClass(bucket, "STANDARD");
-      BenchTasks.await("the transition", BACKGROUND_TIMEOUT_SECONDS, () -> kintsugi.countInStandard(bucket) > 0);
+      BenchTasks.await(
+          "the transition", BACKGROUND_TIMEOUT_SECONDS, () -> kintsugi.countInStandard(bucket) > 0);
       long before = kintsugi.countInStandard(bucket);
       var window = rig.openWindow();
       // Listing disturbs the server, so it starts only towards the end.
-      BenchTasks.poll(options.cellDuration(2.5), () -> target.counters().writtenBytes() > lateBytes && kintsugi.countInStandard(bucket) > 0.95 * count);
+      BenchTasks.poll(
+          options.cellDuration(2.5),
+          () ->
+              target.counters().writtenBytes() > lateBytes
+                  && kintsugi.countInStandard(bucket) > 0.95 * count);
       double moved = kintsugi.countInStandard(bucket) - before;
       result = result(window.usage(), moved, cell.sizeBytes(), clients.finish(window));
     }
     rig.disableDelays();
-    BenchTasks.await("the end of the transition", BACKGROUND_TIMEOUT_SECONDS, () -> kintsugi.countInStandard(bucket) == count);
+    BenchTasks.await(
+        "the end of the transition",
+        BACKGROUND_TIMEOUT_SECONDS,
+        () -> kintsugi.countInStandard(bucket) == count);
     return result;
   }
 
@@ -272,28 +281,36 @@ case FASTGET, ALLFASTGET -> getFast(cell);
   }
 
   private HddResult getFast(HddCell cell) throws Exception {
-    return measureFast(cell, "GET", i -> s3.get("/" + FAST_BUCKET + "/" + (i % FAST_KEYS), cell.sizeBytes()));
+    return measureFast(
+        cell, "GET", i -> s3.get("/" + FAST_BUCKET + "/" + (i % FAST_KEYS), cell.sizeBytes()));
   }
 
-  /// Both kinds of pool get the same warm-up. Seeks that remain are those of the journal and probes.
-  private HddResult measureFast(HddCell cell, String method, BenchTasks.Action<Integer> request) throws Exception {
+  /// Both kinds of pool get the same warm-up. Seeks that remain are those of the journal and
+  /// probes.
+  private HddResult measureFast(HddCell cell, String method, BenchTasks.Action<Integer> request)
+      throws Exception {
     if (!hasFastObjects) {
       if (cell.isAllFast()) {
         s3.put("/" + FAST_BUCKET, 0);
       } else {
         createFastBucket(FAST_BUCKET);
       }
-      BenchTasks.repeat(FAST_KEYS, cell.streams(), i -> s3.put("/" + FAST_BUCKET + "/" + i, cell.sizeBytes()));
+      BenchTasks.repeat(
+          FAST_KEYS, cell.streams(), i -> s3.put("/" + FAST_BUCKET + "/" + i, cell.sizeBytes()));
       hasFastObjects = true;
     }
     int count = 1_000_000;
-    BenchTasks.repeat(count, cell.streams(), options.cellDuration(1), i -> request.accept(count + i));
+    BenchTasks.repeat(
+        count, cell.streams(), options.cellDuration(1), i -> request.accept(count + i));
     long storedBytes = objectBytesOnHardDisks();
     var window = beginMeasurement();
     var latencies = BenchTasks.repeat(count, cell.streams(), options.cellDuration(1), request);
     var usage = window.usage();
     return result(usage, latencies.size(), cell.sizeBytes(), Map.of(method, latencies))
-        .withNote("hard disks: %.0f seeks in all, %d new bytes of object data", usage.disks().stream().mapToDouble(EmulatedDisk.Counters::seeks).sum(), objectBytesOnHardDisks() - storedBytes);
+        .withNote(
+            "hard disks: %.0f seeks in all, %d new bytes of object data",
+            usage.disks().stream().mapToDouble(EmulatedDisk.Counters::seeks).sum(),
+            objectBytesOnHardDisks() - storedBytes);
   }
 
   private long objectBytesOnHardDisks() {

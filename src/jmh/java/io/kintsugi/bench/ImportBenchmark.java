@@ -14,7 +14,8 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 
-/// Compares `kintsugi import`, with and without `--move`, with `mc mirror`, from the same MinIO into the same node.
+/// Compares `kintsugi import`, with and without `--move`, with `mc mirror`, from the same MinIO
+/// into the same node.
 ///
 /// The two take turns in going first, and each copy gets a new bucket. The first round warms up the
 /// node and the page cache and is not counted.
@@ -81,29 +82,40 @@ public final class ImportBenchmark {
     System.out.printf(
         Locale.ROOT,
         "%d x %d KiB, median of %d: move %.2f s, mc mirror %.2f s, speed ratio %.2f (target 1.0); live heap during a move at most %d MiB%n",
-        objects, sizeBytes >> 10, rounds, median(moves), median(theirs), median(theirs) / median(moves), peakHeapBytes >> 20);
+        objects,
+        sizeBytes >> 10,
+        rounds,
+        median(moves),
+        median(theirs),
+        median(theirs) / median(moves),
+        peakHeapBytes >> 20);
     peakHeapBytes = 0;
   }
 
   /// Returns the seconds from the start of a move until it is finished and the source is empty.
   ///
   /// @param samplesHeap whether to measure the live heap, whose collections cost time
-  private double move(String bucket, int objects, int sizeBytes, boolean samplesHeap) throws Exception {
+  private double move(String bucket, int objects, int sizeBytes, boolean samplesHeap)
+      throws Exception {
     fill(bucket, objects, sizeBytes);
     var body = sourceOf(bucket).put("move", true);
 
     long startNanos = System.nanoTime();
-    var path = "/api/v1/imports/" + node.request("POST", "/api/v1/imports", body.encode()).path("id").asText();
+    var path =
+        "/api/v1/imports/"
+            + node.request("POST", "/api/v1/imports", body.encode()).path("id").asText();
     // The finish takes the place of the first pass, which has no old versions to move.
     var task = node.request("POST", path + "/actions", "{\"action\":\"finish\"}");
-    while (task.path("state").asText().equals("running") && task.path("failed_attempts").asInt() == 0) {
+    while (task.path("state").asText().equals("running")
+        && task.path("failed_attempts").asInt() == 0) {
       TimeUnit.MILLISECONDS.sleep(samplesHeap ? 1_000 : 50);
       peakHeapBytes = Math.max(peakHeapBytes, samplesHeap ? node.liveHeapBytes() : 0);
       task = node.request("GET", path, "");
     }
     double seconds = (System.nanoTime() - startNanos) / 1e9;
 
-    if (!task.path("state").asText().equals("finished") || task.at("/pass/freed").asInt() != objects) {
+    if (!task.path("state").asText().equals("finished")
+        || task.at("/pass/freed").asInt() != objects) {
       throw new IllegalStateException("The move is incomplete: " + task);
     }
     node.request("DELETE", path, "");

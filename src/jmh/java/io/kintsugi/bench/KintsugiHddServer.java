@@ -1,36 +1,43 @@
 package io.kintsugi.bench;
 
-import java.util.StringJoiner;
-import java.util.regex.Pattern;
 import io.kintsugi.core.format.StoragePaths;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.StringJoiner;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
 /// A Kintsugi node whose origins `d0`, `d1` and so on are emulated disks.
 final class KintsugiHddServer implements HddServer {
   private static final int CHECKS_UNTIL_HEALTHY = 3;
-private static final Pattern IN_STANDARD = Pattern.compile("<StorageClass>STANDARD<");
+  private static final Pattern IN_STANDARD = Pattern.compile("<StorageClass>STANDARD<");
 
   private final String launcher;
   private final List<EmulatedDisk> disks;
   private final List<Path> stores;
-private final Path data;
+  private final Path data;
   private final Path log;
   private final HddOptions options;
   private final Map<String, String> settings =
       new HashMap<>(Map.of("KINTSUGI_SHUTDOWN_DELAY", "0s"));
   private BenchNode node;
-private boolean hasFastClass;
+  private boolean hasFastClass;
 
   /// @param stores the directories of its first origins
-KintsugiHddServer(String launcher, List<EmulatedDisk> disks, List<Path> stores, Path data, Path log, HddOptions options) {
+  KintsugiHddServer(
+      String launcher,
+      List<EmulatedDisk> disks,
+      List<Path> stores,
+      Path data,
+      Path log,
+      HddOptions options) {
     this.launcher = launcher;
-    this.disks = disks; this.stores = stores;
+    this.disks = disks;
+    this.stores = stores;
     this.data = data;
     this.log = log;
     this.options = options;
@@ -39,8 +46,7 @@ KintsugiHddServer(String launcher, List<EmulatedDisk> disks, List<Path> stores, 
   @Override
   public void start() throws Exception {
     var origins =
-        IntStream.range(0, stores.size()).mapToObj(i -> "d" + i + "=" + stores.get(i))
-            .toList();
+        IntStream.range(0, stores.size()).mapToObj(i -> "d" + i + "=" + stores.get(i)).toList();
     BenchTasks.runWithTimeout(() -> node = BenchNode.serve(launcher, settings, data, origins, log));
     for (var policy : options.policies.entrySet()) {
       var nameAndField = policy.getKey().split("\\.", 2);
@@ -56,20 +62,32 @@ KintsugiHddServer(String launcher, List<EmulatedDisk> disks, List<Path> stores, 
     }
     var ids = new StringJoiner("\",\"");
     for (int i = 0; i < directories.size(); i++) {
-      node.request("POST", "/api/v1/origins", "{\"id\":\"f%d\",\"kind\":\"local\",\"path\":\"%s\"}".formatted(i, directories.get(i)));
+      node.request(
+          "POST",
+          "/api/v1/origins",
+          "{\"id\":\"f%d\",\"kind\":\"local\",\"path\":\"%s\"}".formatted(i, directories.get(i)));
       ids.add("f" + i);
     }
-    node.request("POST", "/api/v1/storage-classes?accept_risk=weaker-class", "{\"name\":\"fast\",\"origins\":[\"%s\"],\"layout\":{\"k\":2,\"m\":1}}".formatted(ids));
+    node.request(
+        "POST",
+        "/api/v1/storage-classes?accept_risk=weaker-class",
+        "{\"name\":\"fast\",\"origins\":[\"%s\"],\"layout\":{\"k\":2,\"m\":1}}".formatted(ids));
     hasFastClass = true;
   }
 
   void setStorageClass(String bucket, String storageClass) throws Exception {
-    node.request("PUT", "/api/v1/buckets/" + bucket + "?accept_risk=weaker-class", "{\"storage_class\":\"%s\"}".formatted(storageClass));
+    node.request(
+        "PUT",
+        "/api/v1/buckets/" + bucket + "?accept_risk=weaker-class",
+        "{\"storage_class\":\"%s\"}".formatted(storageClass));
   }
 
   /// Counts among the first 1,000 objects.
   long countInStandard(String bucket) throws Exception {
-    return IN_STANDARD.matcher(endpoint().call("GET", "/" + bucket, "list-type=2", "")).results().count();
+    return IN_STANDARD
+        .matcher(endpoint().call("GET", "/" + bucket, "list-type=2", ""))
+        .results()
+        .count();
   }
 
   @Override

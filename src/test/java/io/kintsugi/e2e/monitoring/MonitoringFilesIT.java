@@ -253,9 +253,10 @@ class MonitoringFilesIT {
     assertThat(expressions).hasSizeGreaterThan(30);
     // An embedded database has no replication; DatabaseReplicationIT covers these.
     expressions.removeIf(Pattern.compile("kintsugi_database_(commits|standbys)").asPredicate());
-    // This node has no forecast, sweep, rebuild, certificate or cluster.
+    // This node has no forecast, sweep, rebuild, certificate, cluster or LDAP directory.
     expressions.removeIf(
-        Pattern.compile("full_in|abandoned|rebuild_age|certificate_|machine_loss").asPredicate());
+        Pattern.compile("full_in|abandoned|rebuild_age|certificate_|machine_loss|ldap_")
+            .asPredicate());
     await()
         .atMost(TIMEOUT)
         .untilAsserted(() -> {

@@ -278,7 +278,7 @@ class RetentionIT {
     assertThat(sweep().findValuesAsText("count")).containsOnly("0");
     var set = "expiry set audit=5d alerts=5d finished_tasks=5d";
 
-    assertThat(cli(set + " --dry-run --json").json().findValuesAsText("count"))
+    assertThat(cli(set + " --dry-run --json").json().findPath("expired").findValuesAsText("count"))
         .containsExactly("1", "1", "1");
 
     assertThat(cli(set + " metrics=30d").out()).contains("metrics for 30d");
