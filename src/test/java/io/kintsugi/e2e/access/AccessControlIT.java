@@ -97,6 +97,7 @@ class AccessControlIT {
   /// [LoginIT] and `ObjectBrowserIT`.
   private static final Set<String> LOGIN_OPERATIONS =
       Set.of(
+          "POST /api/v1/login/ldap/key",
           "POST /api/v1/login/password",
           "PUT /api/v1/login/password",
           "GET /api/v1/shared",
