@@ -241,6 +241,7 @@ final class HddWorkloads {
       keys = storeObjects(cell);
       dropCaches(cell);
     }
+    kintsugi.endOutages();
     beginMeasurement();
     HddResult result;
     try (var clients = new PacedClients()) {

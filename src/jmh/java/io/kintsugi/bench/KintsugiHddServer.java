@@ -113,6 +113,16 @@ final class KintsugiHddServer implements HddServer {
     TimeUnit.SECONDS.sleep(4);
   }
 
+  /// Transitions avoid an origin for five minutes after an outage, such as that of [#withoutDisks].
+  /// A shorter `rebuild_after` ends that time.
+  void endOutages() throws Exception {
+    var path = "/admin/policy/heal";
+    var rebuildAfter = node.request("GET", path, "").path("rebuild_after");
+    node.request("PUT", path, "{\"rebuild_after\":\"1s\"}");
+    TimeUnit.SECONDS.sleep(3);
+    node.request("PUT", path, "{\"rebuild_after\":" + rebuildAfter + "}");
+  }
+
   private void restartAround(BenchTasks.Step step) throws Exception {
     node.close();
     step.run();
