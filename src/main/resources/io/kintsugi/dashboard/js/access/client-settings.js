@@ -44,7 +44,12 @@ function rcloneCommands({ accessKey, secretKey, endpoint, region, pem, createsBu
 export const CLIENTS = {
   aws: {
     note: 'The settings last as long as the shell.',
-    commands: (settings) => [...exports({ ...keyVariables(settings), AWS_ENDPOINT_URL: settings.endpoint }), ...trust(settings.pem, 'AWS_CA_BUNDLE')],
+    commands: (settings) => [
+      ...exports({ ...keyVariables(settings), AWS_ENDPOINT_URL: settings.endpoint }),
+      // Before version 2.13, it ignores that variable and would contact Amazon.
+      'aws() { command aws --endpoint-url "$AWS_ENDPOINT_URL" "$@"; }',
+      ...trust(settings.pem, 'AWS_CA_BUNDLE'),
+    ],
     example: ({ bucket }) => `aws s3 ls ${quote(`s3://${bucket}`)}`,
   },
   rclone: {
