@@ -3,13 +3,18 @@ package io.kintsugi.contract.catalog;
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.contract.origin.CatalogOutageContract.CandidateOrigin;
 import io.kintsugi.core.bus.RpcMethod;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Catalog RPCs for restriping. A segment that is in the wrong storage class or layout is rewritten
 /// once enough origins are available.
 public final class CatalogRestripeContract {
+  /// After this many failures in a row, a transition is reported as failing.
+  public static final int ATTEMPTS_UNTIL_FAILING = 3;
+
   public static final RpcMethod<EnqueueRestripes, RestripesEnqueued> ENQUEUE_RESTRIPES =
       new RpcMethod<>(
           "catalog.call.enqueue-restripes.v1",
@@ -59,20 +64,27 @@ public final class CatalogRestripeContract {
   ///
   /// @param obsolete how many were dropped or have another target now, which made room for others
   /// @param blockedClasses the classes that cannot take some of them
-  public record TransitionsEnqueued(long enqueued, long obsolete, List<String> blockedClasses) {
-    public static final TransitionsEnqueued NONE = new TransitionsEnqueued(0, 0, List.of());
+  /// @param failures for each class into which a transition keeps failing, the reason
+  public record TransitionsEnqueued(
+      long enqueued, long obsolete, List<String> blockedClasses, Map<String, String> failures) {
+    public static final TransitionsEnqueued NONE =
+        new TransitionsEnqueued(0, 0, List.of(), Map.of());
 
     public TransitionsEnqueued {
       blockedClasses = List.copyOf(blockedClasses);
+      failures = Map.copyOf(failures);
     }
 
     public TransitionsEnqueued plus(TransitionsEnqueued other) {
+      var allFailures = new HashMap<>(other.failures);
+      allFailures.putAll(failures);
       return new TransitionsEnqueued(
           enqueued + other.enqueued,
           obsolete + other.obsolete,
           Stream.concat(blockedClasses.stream(), other.blockedClasses.stream())
               .distinct()
-              .toList());
+              .toList(),
+          allFailures);
     }
   }
 

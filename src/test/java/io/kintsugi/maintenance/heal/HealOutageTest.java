@@ -24,6 +24,7 @@ import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.contract.model.shard.ShardStatus;
+import io.kintsugi.contract.model.task.TaskState;
 import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.object.ObjectContract.RestripeResult;
 import io.kintsugi.contract.object.ObjectContract.RestripeSegment;
@@ -674,11 +675,30 @@ class HealOutageTest {
   }
 
   @Test
+  void classIntoWhichMovesKeepFailingIsAFailingTask() throws Exception {
+    services.catalog.outages.transitionResult =
+        new TransitionsEnqueued(0, 0, List.of(), Map.of("archive", "cannot write"));
+    queueTransition(storeNarrowSegment());
+
+    awaitResult();
+    advance(Duration.ofSeconds(20));
+
+    assertThat(Objects.requireNonNull(verticle.scheduler).outages().waitingRestripes())
+        .singleElement()
+        .satisfies(task -> {
+          assertThat(task.id()).isEqualTo("restripe/archive");
+          assertThat(task.state()).isEqualTo(TaskState.FAILING);
+          assertThat(task.runs().lastError()).isEqualTo("cannot write");
+        });
+  }
+
+  @Test
   void transitionToAClassWithoutRoomEndsItsTaskAndWaitsWithTheReason() throws Exception {
     services.origins.disk("disk-d").freeBytes = (1L << 40) / 25;
     services.origins.disk("disk-e").down = true;
     services.origins.disk("disk-h").budgetExhausted = true;
-    services.catalog.outages.transitionResult = new TransitionsEnqueued(0, 0, List.of("archive"));
+    services.catalog.outages.transitionResult =
+        new TransitionsEnqueued(0, 0, List.of("archive"), Map.of());
     queueTransition(storeNarrowSegment());
 
     assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.HEALTHY);

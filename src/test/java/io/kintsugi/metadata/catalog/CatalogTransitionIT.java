@@ -59,6 +59,7 @@ import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.sql.SQLException;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -313,7 +314,7 @@ class CatalogTransitionIT {
         .contains("no longer belongs");
 
     complete(task, HealOutcome.HEALTHY);
-    assertThat(enqueue()).isEqualTo(new TransitionsEnqueued(0, 1, List.of()));
+    assertThat(enqueue()).isEqualTo(new TransitionsEnqueued(0, 1, List.of(), Map.of()));
     assertThat(countPending()).isZero();
   }
 
@@ -358,10 +359,24 @@ class CatalogTransitionIT {
   void fullClassGetsNoTaskUntilItHasRoom() {
     assign("archive", put("k", 1));
 
-    assertThat(enqueue("o5")).isEqualTo(new TransitionsEnqueued(0, 0, List.of("archive")));
+    assertThat(enqueue("o5"))
+        .isEqualTo(new TransitionsEnqueued(0, 0, List.of("archive"), Map.of()));
     assertThat(sweep("o5")).isEqualTo(new RestripesEnqueued(0, 0, null));
     assertThat(catalog.sql("SELECT count(*) FROM heal_task")).isZero();
     assertThat(enqueue("o0").enqueued()).isEqualTo(1);
+  }
+
+  @Test
+  void transitionIsFailingFromItsThirdFailureUntilItSucceeds() {
+    assign("archive", put("k", 1));
+    enqueue();
+
+    catalog.sql("UPDATE heal_task SET failures = 2, reason = 'cannot write'");
+    assertThat(enqueue().failures()).isEmpty();
+    catalog.sql("UPDATE heal_task SET failures = 3");
+    assertThat(enqueue().failures()).isEqualTo(Map.of("archive", "cannot write"));
+    swap(claim(), archived());
+    assertThat(enqueue().failures()).isEmpty();
   }
 
   @Test

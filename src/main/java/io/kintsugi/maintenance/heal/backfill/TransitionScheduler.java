@@ -3,6 +3,7 @@ package io.kintsugi.maintenance.heal.backfill;
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.catalog.CatalogRestripeContract;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.EnqueueTransitions;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.TransitionsEnqueued;
 import io.kintsugi.contract.model.task.TaskKind;
 import io.kintsugi.contract.model.task.TaskState;
 import io.kintsugi.contract.model.task.TaskSummary;
@@ -10,6 +11,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import java.util.List;
+import java.util.TreeMap;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,7 +31,7 @@ final class TransitionScheduler {
     this.onTasksQueued = onTasksQueued;
   }
 
-  /// Returns a task for each class that cannot take the data which belongs in it.
+  /// Returns a task for each class that cannot take its data, or into which a move keeps failing.
   List<TaskSummary> waiting() {
     return waiting;
   }
@@ -46,15 +48,7 @@ final class TransitionScheduler {
             new EnqueueTransitions(TransitionTargets.toCandidates(origins, stable)))
         .onComplete(_ -> running = false)
         .onSuccess(response -> {
-          recordWaiting(
-              response.blockedClasses().stream()
-                  .map(name ->
-                      TaskSummary.of(
-                          TaskKind.RESTRIPE,
-                          name,
-                          TaskState.WAITING,
-                          TransitionTargets.explain(name, origins, stable)))
-                  .toList());
+          recordWaiting(describe(response, origins, stable));
           if (response.enqueued() + response.obsolete() > 0) {
             IdlePacer.reportActivity(env);
             onTasksQueued.run();
@@ -63,6 +57,26 @@ final class TransitionScheduler {
         .onFailure(cause ->
             LOG.debug(
                 "Failed to queue transitions error={}", KintsugiException.from(cause).text()));
+  }
+
+  /// A class that is blocked explains its own failures.
+  private static List<TaskSummary> describe(
+      TransitionsEnqueued response, List<OriginState> origins, Predicate<OriginState> stable) {
+    var tasks = new TreeMap<String, TaskSummary>();
+    response.failures().forEach((name, reason) -> tasks.put(name, failing(name, reason)));
+    for (var name : response.blockedClasses()) {
+      var reason = TransitionTargets.explain(name, origins, stable);
+      tasks.put(name, TaskSummary.of(TaskKind.RESTRIPE, name, TaskState.WAITING, reason));
+    }
+    return List.copyOf(tasks.values());
+  }
+
+  /// Only a task with runs raises the alert for failing jobs.
+  private static TaskSummary failing(String storageClass, String reason) {
+    return TaskSummary.of(TaskKind.RESTRIPE, storageClass, TaskState.FAILING, reason)
+        .withRuns(
+            new TaskSummary.Runs(
+                null, null, reason, CatalogRestripeContract.ATTEMPTS_UNTIL_FAILING));
   }
 
   private void recordWaiting(List<TaskSummary> tasks) {

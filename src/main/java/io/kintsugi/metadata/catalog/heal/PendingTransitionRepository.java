@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.catalog.heal;
 
+import io.kintsugi.contract.catalog.CatalogRestripeContract;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.EnqueueTransitions;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.TransitionsEnqueued;
 import io.kintsugi.metadata.catalog.db.Database;
@@ -8,6 +9,7 @@ import io.kintsugi.metadata.catalog.healqueue.UploadTasks;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 
 /// Turns pending transitions into restripe tasks, a few at a time.
@@ -39,13 +41,15 @@ final class PendingTransitionRepository {
   /// because a segment has only one, and the other class may have the room that its own lacks.
   private static final String ENQUEUE =
       """
-      WITH %1$s, head AS MATERIALIZED (
-        SELECT p.write_id, t.task_id, transition_target(p.write_id) AS wanted
+      WITH %1$s, front AS MATERIALIZED (
+        SELECT p.write_id, t.task_id, t.cause, t.failures, t.unrecoverable, t.reason
           FROM (SELECT write_id FROM pending_transition WHERE target_class = $1 AND source_class = $2
                  ORDER BY number LIMIT $10) p
           LEFT JOIN LATERAL (
             SELECT * FROM heal_task WHERE write_id = p.write_id AND state = 'open' OFFSET 0) t ON true
-         WHERE t.task_id IS NULL OR (t.cause <> 'restripe' AND t.failures > 0 AND NOT t.unrecoverable)
+      ), head AS MATERIALIZED (
+        SELECT write_id, task_id, transition_target(write_id) AS wanted FROM front
+         WHERE task_id IS NULL OR (cause <> 'restripe' AND failures > 0 AND NOT unrecoverable)
       ), obsolete AS MATERIALIZED (
         SELECT h.write_id, h.wanted FROM head h CROSS JOIN LATERAL (
           SELECT FROM pending_transition WHERE write_id = h.write_id AND target_class = $1
@@ -79,13 +83,15 @@ final class PendingTransitionRepository {
         RETURNING task_id
       )
       SELECT (SELECT count(*) FROM opened) + (SELECT count(*) FROM converted),
-             (SELECT count(*) FROM obsolete), EXISTS (SELECT FROM checked WHERE NOT fits)
+             (SELECT count(*) FROM obsolete), EXISTS (SELECT FROM checked WHERE NOT fits),
+             (SELECT min(reason) FROM front WHERE cause = 'restripe' AND failures >= %5$d)
       """
           .formatted(
               RestripeRepository.TARGETS,
               RestripeRepository.LAYOUT_FITS,
               RestripeRepository.JOIN_WANTED,
-              RANK);
+              RANK,
+              CatalogRestripeContract.ATTEMPTS_UNTIL_FAILING);
 
   /// The new segment is pending in turn if the restripe had another cause and kept the class.
   private static final String RECORD_RESTRIPE =
@@ -120,8 +126,12 @@ final class PendingTransitionRepository {
             })
         .map(rows -> {
           var row = rows.iterator().next();
+          var failure = row.getString(3);
           return new TransitionsEnqueued(
-              row.getLong(0), row.getLong(1), row.getBoolean(2) ? List.of(target) : List.of());
+              row.getLong(0),
+              row.getLong(1),
+              row.getBoolean(2) ? List.of(target) : List.of(),
+              failure == null ? Map.of() : Map.of(target, failure));
         });
   }
 
