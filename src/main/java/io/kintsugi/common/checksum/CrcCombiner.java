@@ -9,7 +9,7 @@ import io.kintsugi.core.Pure;
 /// crc(B)`, in polynomials over GF(2) modulo the CRC's generator. All supported CRCs are reflected:
 /// the highest bit of a value is the coefficient of `x^0`.
 @Pure
-final class CrcCombiner {
+public final class CrcCombiner {
   private final long generator;
 
   /// The polynomial `x^0`.
@@ -22,7 +22,7 @@ final class CrcCombiner {
 
   private long lastPower;
 
-  CrcCombiner(ChecksumAlgorithm algorithm) {
+  public CrcCombiner(ChecksumAlgorithm algorithm) {
     generator =
         switch (algorithm) {
           case CRC32 -> 0xedb88320L;
@@ -34,7 +34,7 @@ final class CrcCombiner {
     lastPower = one;
   }
 
-  void append(long pieceCrc, long lengthBytes) {
+  public void append(long pieceCrc, long lengthBytes) {
     if (lengthBytes != lastLengthBytes) {
       lastLengthBytes = lengthBytes;
       lastPower = powerOfX(lengthBytes * Byte.SIZE);
@@ -42,7 +42,7 @@ final class CrcCombiner {
     crc = multiply(crc, lastPower) ^ pieceCrc;
   }
 
-  long value() {
+  public long value() {
     return crc;
   }
 

@@ -11,6 +11,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.common.checksum.Digests;
+import io.kintsugi.common.sql.TestPostgres;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.e2e.support.CommandRunner;
 import io.kintsugi.e2e.support.NodeLogs;
@@ -376,6 +377,39 @@ class MinioMoveIT {
   }
 
   @Test
+  void oldVersionIsNeverServedAsTheCurrentOne() throws Exception {
+    minio.run("mc mb --with-versioning s/ahead");
+    var ids = new HashMap<String, String>();
+    ids.put("copied ahead", put("ahead", "copied ahead", "old"));
+    var id = begin(0, minio.url(), "--move --bucket ahead");
+    assertThat(read("ahead", "copied ahead")).isEqualTo("old");
+    ids.put("moved", put("ahead", "moved", "old"));
+    // A null version stays at the source until the finish.
+    minio.run("mc version suspend s/ahead");
+    ids.keySet().forEach(key -> put("ahead", key, "current"));
+    run(0, "import sync " + id);
+
+    try (var here = here()) {
+      ids.forEach((key, oldId) -> {
+        assertThatThrownBy(() -> here.get("ahead", key))
+            .hasMessageContaining("still at the source of " + id);
+        assertThatThrownBy(() -> here.client().headObject(r -> r.bucket("ahead").key(key)))
+            .hasMessageContaining("409");
+        assertThat(
+                here.client()
+                    .getObjectAsBytes(r -> r.bucket("ahead").key(key).versionId(oldId))
+                    .asUtf8String())
+            .isEqualTo("old");
+      });
+
+      run(0, "import finish " + id);
+      assertThat(read("ahead", "moved")).isEqualTo("current");
+      here.client().deleteObject(r -> r.bucket("ahead").key("moved").versionId("null"));
+      assertThat(read("ahead", "moved")).isEqualTo("old");
+    }
+  }
+
+  @Test
   void importStopsAtTheReserveAndContinuesOnceThereIsRoom() throws Exception {
     old.createBucket("tight");
     old.put("tight", "large", new byte[4 << 20]);
@@ -399,6 +433,35 @@ class MinioMoveIT {
     } finally {
       disks.free(2);
     }
+  }
+
+  @Test
+  @Tag("long")
+  void movedVersionsAndTheMoveSurviveTheLossOfTheCatalog() throws Exception {
+    minio.run("mc mb --with-versioning s/recovered");
+    old.put("recovered", "key", NodeS3Client.randomBytes(1, 300_000));
+    put("recovered", "key", "old");
+    minio.run("mc version suspend s/recovered");
+    put("recovered", "key", "current");
+    var all = list(old, "recovered");
+    var id = begin(0, minio.url(), "--move --bucket recovered");
+    assertThat(list(old, "recovered")).hasSize(1);
+
+    node.killJvmAndPostgres();
+    TestPostgres.remove(node.data().resolve("postgres"));
+    TestPostgres.installTemplate(node.data());
+    RunningNode.forgetDatabase(node.data());
+    node.restartWithJvmOptions(List.of());
+    run(0, "rebuild-catalog");
+
+    await()
+        .ignoreExceptions()
+        .atMost(Duration.ofSeconds(30))
+        .until(() -> listHere("recovered").size() == 2);
+    assertThatThrownBy(() -> read("recovered", "key")).hasMessageContaining("still at the source");
+    run(0, "import finish " + id);
+    assertThat(listHere("recovered")).containsExactlyInAnyOrderElementsOf(all);
+    assertThat(read("recovered", "key")).isEqualTo("current");
   }
 
   @Test

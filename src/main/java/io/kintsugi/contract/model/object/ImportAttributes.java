@@ -24,6 +24,9 @@ public final class ImportAttributes {
   /// its absence at the source for a deletion.
   public static final String MOVED_SUFFIX = ":moved";
 
+  /// Marks a version that a move has found to be no longer current at its source.
+  public static final String SUPERSEDED = PREFIX + "superseded";
+
   /// The [#SOURCE] of what site replication writes. That of an import never starts with it.
   public static final String SITE_SOURCE = "site";
 

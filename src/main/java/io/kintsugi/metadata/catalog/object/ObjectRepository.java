@@ -26,6 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.function.BiFunction;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -148,7 +149,8 @@ public final class ObjectRepository {
           .compose(rows -> {
             var row = requireVersion(rows, bucket, key, null);
             return toEntry(request, row, SegmentRowMapper.fromArrays(row));
-          });
+          })
+          .compose(entry -> SupersededVersionCheck.require(db, bucket, entry.info(), entry));
     }
     return findVersion(bucket, key, request.versionId())
         .compose(row -> toEntry(request, row, null));
@@ -220,11 +222,13 @@ public final class ObjectRepository {
   public Future<ObjectHead> head(HeadObject request) {
     var bucket = request.bucket();
     var key = request.key();
-    var found =
-        request.versionId() == null && SqlIds.isStorable(bucket) && SqlIds.isStorable(key)
-            ? findCurrentHead(bucket, key)
-            : findVersion(bucket, key, request.versionId());
-    return found.map(row -> toHead(bucket, row, ObjectRowMapper.toReportedInfo(row)));
+    Function<Row, ObjectHead> toHead =
+        row -> toHead(bucket, row, ObjectRowMapper.toReportedInfo(row));
+    return request.versionId() == null && SqlIds.isStorable(bucket) && SqlIds.isStorable(key)
+        ? findCurrentHead(bucket, key)
+            .map(toHead)
+            .compose(head -> SupersededVersionCheck.require(db, bucket, head.info(), head))
+        : findVersion(bucket, key, request.versionId()).map(toHead);
   }
 
   private Future<Row> findCurrentHead(String bucket, String key) {

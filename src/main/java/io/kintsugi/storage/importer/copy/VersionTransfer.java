@@ -63,6 +63,11 @@ public final class VersionTransfer {
   private final SourceBucket source;
   private final SourceVersion version;
 
+  /// What was stored, by part number.
+  private final Map<Integer, ContentCrc> received = new TreeMap<>();
+
+  private boolean verified;
+
   public VersionTransfer(BucketContext bucket, SourceVersion version) {
     this.bucket = bucket;
     this.version = version;
@@ -74,7 +79,12 @@ public final class VersionTransfer {
   ///
   /// @param predecessor the internal id of the key's current version, or null if it has none
   public Future<String> copy(@Nullable String predecessor) {
-    var identity = new HashMap<String, String>();
+    return copy(predecessor, Map.of());
+  }
+
+  /// @param marks further [ImportAttributes] for the copy
+  public Future<String> copy(@Nullable String predecessor, Map<String, String> marks) {
+    var identity = new HashMap<>(marks);
     identity.put(ImportAttributes.ID, version.id());
     identity.put(ImportAttributes.SOURCE, context.sourceId());
     identity.put(ImportAttributes.MODIFIED, version.modified().toString());
@@ -96,7 +106,14 @@ public final class VersionTransfer {
         });
   }
 
+  /// Returns the parts that a successful [#copy] has stored. Returns none unless the source's ETag
+  /// has confirmed them.
+  public List<ContentCrc> verifiedParts() {
+    return verified ? List.copyOf(received.values()) : List.of();
+  }
+
   private Future<String> copyWhole(Map<String, String> identity) {
+    received.clear();
     return download(
         0,
         download ->
@@ -132,6 +149,7 @@ public final class VersionTransfer {
             null,
             null);
     return store(
+            1,
             download,
             version.sizeBytes(),
             sink,
@@ -148,6 +166,7 @@ public final class VersionTransfer {
 
   private Map<String, String> attributes(
       Map<String, String> identity, SourceMetadata metadata, boolean verifiable) {
+    verified = verifiable;
     var attributes = new HashMap<>(identity);
     attributes.putAll(metadata.attributes());
     var state = ImportAttributes.stateOf(metadata.attributes());
@@ -299,7 +318,7 @@ public final class VersionTransfer {
                   CALLER,
                   null);
           var stored = context.env().bus().requestWithBody(sink, ObjectContract.PUT_PART, request);
-          return store(download, sizeBytes, sink, stored, algorithm, null);
+          return store(number, download, sizeBytes, sink, stored, algorithm, null);
         });
   }
 
@@ -329,6 +348,7 @@ public final class VersionTransfer {
 
   /// Sends a download to the sink, and returns the response to the request that carries it.
   private <T> Future<T> store(
+      int partNumber,
       SourceBucket.Download download,
       long sizeBytes,
       ByteStreamSink sink,
@@ -336,8 +356,15 @@ public final class VersionTransfer {
       @Nullable ChecksumAlgorithm algorithm,
       @Nullable ObjectChecksum expected) {
     var calculator = new ChecksumCalculator(context.env(), algorithm);
+    var crc = new ContentCrc();
+    received.put(partNumber, crc);
+    Function<Buffer, Future<?>> send =
+        bytes -> {
+          crc.update(bytes);
+          return calculator.update(bytes).compose(_ -> sink.write(bytes));
+        };
     var sent =
-        read(download, sizeBytes, bytes -> calculator.update(bytes).compose(_ -> sink.write(bytes)))
+        read(download, sizeBytes, send)
             .map(_ -> {
               var checksum = calculator.finish();
               if (expected != null && !expected.equals(BodyChecksum.checksumOf(checksum))) {

@@ -15,6 +15,7 @@ import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.storage.importer.copy.BucketContext;
+import io.kintsugi.storage.importer.copy.ContentCrc;
 import io.kintsugi.storage.importer.copy.VersionTransfer;
 import io.kintsugi.storage.importer.move.KeyAlignment;
 import io.kintsugi.storage.importer.pass.SourceReleaser.Candidate;
@@ -147,6 +148,9 @@ final class BucketMover {
     /// A version that is released only after the delete marker above it has been copied.
     private @Nullable Candidate held;
 
+    /// What this sweep has received for the version at `index`, or nothing.
+    private List<ContentCrc> received = List.of();
+
     private boolean olderStays;
     private int index;
 
@@ -187,6 +191,7 @@ final class BucketMover {
     private Future<Boolean> step() {
       var version = source.get(index);
       var copy = alignment.copyOf(index);
+      received = List.of();
       if (copy != null) {
         return onCopied(version, copy.versionId(), copy.locked());
       }
@@ -241,9 +246,10 @@ final class BucketMover {
                   CatalogRetainedContract.MAKE_UNDOABLE,
                   new MakeUndoable(bucket.name(), version.key(), replaced.versionId()));
       return prepared
-          .compose(_ -> transfer.copy(newestId))
+          .compose(_ -> transfer.copy(newestId, marks()))
           .onSuccess(id -> {
             newestId = id;
+            received = transfer.verifiedParts();
             bucket.listener().onCopied(version);
           });
     }
@@ -303,17 +309,24 @@ final class BucketMover {
                   pass.request(
                           CatalogContract.HEAD_OBJECT,
                           new HeadObject(bucket.name(), version.key(), copyId))
-                      .compose(this::markAsMoved)
+                      .compose(this::addMarks)
                       .compose(copy ->
                           new CopyVerifier(pass, bucket)
-                              .compareContent(version, copy)
+                              .compareContent(version, copy, received)
                               .onSuccess(_ -> held = new Candidate(progress, index, copyId, copy))))
           .mapEmpty();
     }
 
-    /// The move's own copies have the mark from the start, but not those of an earlier import.
-    private Future<ObjectHead> markAsMoved(ObjectHead copy) {
-      return pass.sourceId().equals(copy.info().attributes().get(ImportAttributes.SOURCE))
+    private Map<String, String> marks() {
+      return isCurrent()
+          ? Map.of(ImportAttributes.SOURCE, pass.sourceId())
+          : Map.of(ImportAttributes.SOURCE, pass.sourceId(), ImportAttributes.SUPERSEDED, "true");
+    }
+
+    /// A copy lacks marks if an earlier import made it, or if it was current then.
+    private Future<ObjectHead> addMarks(ObjectHead copy) {
+      var marks = marks();
+      return copy.info().attributes().entrySet().containsAll(marks.entrySet())
           ? Future.succeededFuture(copy)
           : pass.request(
                   CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES,
@@ -321,8 +334,8 @@ final class BucketMover {
                       bucket.name(),
                       copy.key(),
                       copy.versionId(),
-                      List.of(ImportAttributes.SOURCE),
-                      Map.of(ImportAttributes.SOURCE, pass.sourceId()),
+                      List.copyOf(marks.keySet()),
+                      marks,
                       false))
               .map(copy);
     }

@@ -12,6 +12,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.storage.importer.copy.BucketContext;
+import io.kintsugi.storage.importer.copy.ContentCrc;
 import io.kintsugi.storage.importer.copy.EtagCalculator;
 import io.kintsugi.storage.importer.copy.VersionTransfer;
 import io.kintsugi.storage.importer.source.ImportFailures;
@@ -19,7 +20,10 @@ import io.kintsugi.storage.importer.source.SourceMetadata;
 import io.kintsugi.storage.importer.source.SourceVersion;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
+import io.vertx.core.buffer.Buffer;
 import java.util.HashMap;
+import java.util.List;
+import java.util.function.Function;
 
 /// Compares one copy with its original, for a verification or before a move deletes the original.
 record CopyVerifier(PassContext pass, BucketContext bucket) {
@@ -49,6 +53,24 @@ record CopyVerifier(PassContext pass, BucketContext bucket) {
         .onSuccess(_ -> pass.tally().countUpdated());
   }
 
+  /// Compares the copy with the parts that were just received for it, which saves a second MD5.
+  /// Without those, or if they differ, the source's ETag decides.
+  Future<Void> compareContent(SourceVersion version, ObjectHead copy, List<ContentCrc> received) {
+    if (received.isEmpty()) {
+      return compareContent(version, copy);
+    }
+    var crc = new ContentCrc();
+    Function<Buffer, Future<?>> update =
+        bytes -> {
+          crc.update(bytes);
+          return Future.succeededFuture();
+        };
+    return bucket
+        .transfer(version.sizeBytes(), () -> read(copy, update))
+        .compose(_ ->
+            crc.consistsOf(received) ? Future.succeededFuture() : compareContent(version, copy));
+  }
+
   /// Reads the copy from its shards.
   Future<Void> compareContent(SourceVersion version, ObjectHead copy) {
     var transfer = new VersionTransfer(bucket, version);
@@ -72,8 +94,13 @@ record CopyVerifier(PassContext pass, BucketContext bucket) {
   }
 
   private Future<String> computeEtag(ObjectHead copy) {
-    pass.requireActive();
     var etag = new EtagCalculator(copy.partSizes());
+    return read(copy, bytes -> pass.env().compute(() -> etag.update(bytes)))
+        .map(_ -> etag.finish());
+  }
+
+  private Future<Void> read(ObjectHead copy, Function<Buffer, Future<?>> consumer) {
+    pass.requireActive();
     var stream = pass.env().streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
     Promise<Void> ended = Promise.promise();
     stream.exceptionHandler(ended::tryFail);
@@ -82,8 +109,8 @@ record CopyVerifier(PassContext pass, BucketContext bucket) {
       stream.pause();
       pass.tally().countTransferred(bytes.length());
       pass.recordProgress();
-      pass.env()
-          .compute(() -> etag.update(bytes))
+      consumer
+          .apply(bytes)
           .onSuccess(_ -> {
             BufferLease.release(bytes);
             stream.resume();
@@ -95,8 +122,7 @@ record CopyVerifier(PassContext pass, BucketContext bucket) {
         new GetObject(bucket.name(), copy.key(), copy.versionId(), ByteRange.ALL, stream.ticket());
     var read = pass.request(ObjectContract.GET_OBJECT, request).compose(_ -> ended.future());
     return pass.stoppable(read, () -> ended.tryFail(pass.stop()))
-        .onFailure(cause -> stream.cancel(KintsugiException.from(cause)))
-        .map(_ -> etag.finish());
+        .onFailure(cause -> stream.cancel(KintsugiException.from(cause)));
   }
 
   private static KintsugiException different(String message) {
