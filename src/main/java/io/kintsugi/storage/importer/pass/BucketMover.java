@@ -12,6 +12,7 @@ import io.kintsugi.contract.catalog.CatalogRetainedContract.MakeUndoable;
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.model.object.ImportAttributes;
+import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.storage.importer.copy.BucketContext;
@@ -306,15 +307,23 @@ final class BucketMover {
               bucket,
               version,
               () ->
-                  pass.request(
-                          CatalogContract.HEAD_OBJECT,
-                          new HeadObject(bucket.name(), version.key(), copyId))
-                      .compose(this::addMarks)
-                      .compose(copy ->
-                          new CopyVerifier(pass, bucket)
-                              .compareContent(version, copy, received)
-                              .onSuccess(_ -> held = new Candidate(progress, index, copyId, copy))))
+                  verify(version, copyId)
+                      .onSuccess(copy -> held = new Candidate(progress, index, copyId, copy)))
           .mapEmpty();
+    }
+
+    /// Returns the metadata of the copy, or fails if its content differs.
+    private Future<ObjectInfo> verify(SourceVersion version, String copyId) {
+      var verifier = new CopyVerifier(pass, bucket);
+      var lookup = new HeadObject(bucket.name(), version.key(), copyId);
+      return verifier
+          .readNewCopy(version, copyId, isCurrent(), received)
+          .compose(verified ->
+              verified.isPresent()
+                  ? Future.succeededFuture(verified.get())
+                  : pass.request(CatalogContract.HEAD_OBJECT, lookup)
+                      .compose(this::addMarks)
+                      .compose(copy -> verifier.compareContent(version, copy).map(copy.info())));
     }
 
     private Map<String, String> marks() {

@@ -6,8 +6,10 @@ import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.model.object.ByteRange;
 import io.kintsugi.contract.model.object.ImportAttributes;
+import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.object.ObjectContract.GetObject;
+import io.kintsugi.contract.object.ObjectContract.ObjectOpened;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.StreamTransport;
@@ -23,7 +25,9 @@ import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /// Compares one copy with its original, for a verification or before a move deletes the original.
 record CopyVerifier(PassContext pass, BucketContext bucket) {
@@ -53,11 +57,14 @@ record CopyVerifier(PassContext pass, BucketContext bucket) {
         .onSuccess(_ -> pass.tally().countUpdated());
   }
 
-  /// Compares the copy with the parts that were just received for it, which saves a second MD5.
-  /// Without those, or if they differ, the source's ETag decides.
-  Future<Void> compareContent(SourceVersion version, ObjectHead copy, List<ContentCrc> received) {
+  /// Compares a copy with the parts that were just received for it, which saves a second MD5.
+  /// Returns its metadata, or empty if [#compareContent] has to decide.
+  ///
+  /// @param current whether it should be the current version here, whose lookup is cheaper
+  Future<Optional<ObjectInfo>> readNewCopy(
+      SourceVersion version, String copyId, boolean current, List<ContentCrc> received) {
     if (received.isEmpty()) {
-      return compareContent(version, copy);
+      return Future.succeededFuture(Optional.empty());
     }
     var crc = new ContentCrc();
     Function<Buffer, Future<?>> update =
@@ -66,9 +73,11 @@ record CopyVerifier(PassContext pass, BucketContext bucket) {
           return Future.succeededFuture();
         };
     return bucket
-        .transfer(version.sizeBytes(), () -> read(copy, update))
-        .compose(_ ->
-            crc.consistsOf(received) ? Future.succeededFuture() : compareContent(version, copy));
+        .transfer(version.sizeBytes(), () -> read(version.key(), current ? null : copyId, update))
+        .map(opened ->
+            Optional.of(opened.info())
+                .filter(_ -> opened.versionId().equals(copyId) && crc.consistsOf(received)))
+        .otherwise(Optional.empty());
   }
 
   /// Reads the copy from its shards.
@@ -95,11 +104,12 @@ record CopyVerifier(PassContext pass, BucketContext bucket) {
 
   private Future<String> computeEtag(ObjectHead copy) {
     var etag = new EtagCalculator(copy.partSizes());
-    return read(copy, bytes -> pass.env().compute(() -> etag.update(bytes)))
+    return read(copy.key(), copy.versionId(), bytes -> pass.env().compute(() -> etag.update(bytes)))
         .map(_ -> etag.finish());
   }
 
-  private Future<Void> read(ObjectHead copy, Function<Buffer, Future<?>> consumer) {
+  private Future<ObjectOpened> read(
+      String key, @Nullable String versionId, Function<Buffer, Future<?>> consumer) {
     pass.requireActive();
     var stream = pass.env().streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
     Promise<Void> ended = Promise.promise();
@@ -118,9 +128,10 @@ record CopyVerifier(PassContext pass, BucketContext bucket) {
           .onFailure(ended::tryFail);
     });
     stream.resume();
-    var request =
-        new GetObject(bucket.name(), copy.key(), copy.versionId(), ByteRange.ALL, stream.ticket());
-    var read = pass.request(ObjectContract.GET_OBJECT, request).compose(_ -> ended.future());
+    var request = new GetObject(bucket.name(), key, versionId, ByteRange.ALL, stream.ticket());
+    var read =
+        pass.request(ObjectContract.GET_OBJECT, request)
+            .compose(opened -> ended.future().map(opened));
     return pass.stoppable(read, () -> ended.tryFail(pass.stop()))
         .onFailure(cause -> stream.cancel(KintsugiException.from(cause)));
   }

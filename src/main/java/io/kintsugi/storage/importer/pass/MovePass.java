@@ -129,6 +129,7 @@ final class MovePass {
                 : Future.succeededFuture(guard));
   }
 
+  /// Skips buckets without versioning, whose objects are neither copied ahead nor freed early.
   private Future<Void> sweep(List<String> names, Sweep sweep) {
     return SequentialFutures.forEach(
         names,
@@ -138,7 +139,7 @@ final class MovePass {
                 : opener.apply(
                     name,
                     (bucket, preparation, _) ->
-                        sweep == Sweep.AHEAD && !bucket.source().isVersioned()
+                        !bucket.source().isVersioned()
                             ? Future.succeededFuture()
                             : guard(bucket, preparation)
                                 .compose(guard ->

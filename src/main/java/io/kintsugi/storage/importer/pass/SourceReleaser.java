@@ -1,13 +1,13 @@
 package io.kintsugi.storage.importer.pass;
 
 import io.kintsugi.common.throttle.TaskLimiter;
-import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
 import io.kintsugi.contract.importer.CatalogImportContract;
 import io.kintsugi.contract.importer.CatalogImportContract.CheckCopies;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.metadata.JournalContract;
 import io.kintsugi.contract.metadata.JournalContract.SyncJournal;
 import io.kintsugi.contract.model.object.ImportAttributes;
+import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.ObjectRetention;
 import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.contract.origin.OriginCapacityContract;
@@ -57,7 +57,7 @@ final class SourceReleaser {
   ///
   /// @param copyId the internal id
   /// @param copy null for a delete marker
-  record Candidate(KeyProgress key, int index, String copyId, @Nullable ObjectHead copy) {
+  record Candidate(KeyProgress key, int index, String copyId, @Nullable ObjectInfo copy) {
     SourceVersion version() {
       return key.versions().get(index);
     }
@@ -193,7 +193,7 @@ final class SourceReleaser {
       return BucketMover.attempt(
               bucket,
               version,
-              () -> copy == null ? compareMarker(candidate) : compareMetadata(version, copy))
+              () -> copy == null ? compareMarker(candidate) : compareMetadata(candidate, copy))
           .onSuccess(issue -> {
             if (issue.isEmpty()) {
               equal.add(candidate.copyId());
@@ -214,7 +214,8 @@ final class SourceReleaser {
           : Future.succeededFuture();
     }
 
-    private Future<?> compareMetadata(SourceVersion version, ObjectHead copy) {
+    private Future<?> compareMetadata(Candidate candidate, ObjectInfo copy) {
+      var version = candidate.version();
       return bucket
           .source()
           .head(version, 0)
@@ -226,19 +227,19 @@ final class SourceReleaser {
             return bucket.source().describe(version, response, false);
           })
           .compose(metadata -> {
-            if (!metadata.describes(copy.info())) {
+            if (!metadata.describes(copy)) {
               throw ImportFailures.issue(
                   ImportIssueCode.DIFFERENT,
                   "Its content type, headers or metadata differ. Delete the copy here to copy it again.");
             }
             if (isLocked(metadata, pass.env().clock().instant())) {
-              locked.add(copy.versionId());
+              locked.add(candidate.copyId());
             }
-            var attributes = copy.info().attributes();
+            var attributes = copy.attributes();
             return new CopyVerifier(pass, bucket)
                 .followAttributes(
                     version.key(),
-                    copy.versionId(),
+                    candidate.copyId(),
                     attributes.getOrDefault(ImportAttributes.STATE, ""),
                     ImportAttributes.stateOf(attributes),
                     metadata)
