@@ -15,6 +15,7 @@ import io.kintsugi.tool.cli.CliResult;
 import io.vertx.core.json.JsonObject;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
@@ -27,6 +28,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.utils.Md5Utils;
 
 /// Tests transitions and overflows on a real node, with the AWS CLI, mc and the command line.
 @ExtendWith({NodeLogs.class, SimulatedHardware.class})
@@ -153,6 +156,47 @@ class LifecycleTransitionIT {
             "/admin/storage-class-preview?bucket=logs&storage_class=archive",
             "/admin/storage-class-preview")
         .forEach((path, template) -> assertConforms(openApi, path, template));
+  }
+
+  @Test
+  void objectWithACustomerKeyMovesWithoutThatKey() {
+    cli("buckets add secrets --storage-class fast");
+    var secret = NodeS3Client.randomBytes(2, 32);
+    var key = Base64.getEncoder().encodeToString(secret);
+    var md5 = Md5Utils.md5AsBase64(secret);
+    store
+        .client()
+        .putObject(
+            b ->
+                b.bucket("secrets")
+                    .key("a")
+                    .sseCustomerAlgorithm("AES256")
+                    .sseCustomerKey(key)
+                    .sseCustomerKeyMD5(md5),
+            RequestBody.fromBytes(BODY));
+
+    cli("buckets set secrets --storage-class archive");
+
+    await()
+        .atMost(TIMEOUT)
+        .until(() ->
+            store
+                .client()
+                .listObjectsV2(b -> b.bucket("secrets"))
+                .contents()
+                .getFirst()
+                .storageClassAsString()
+                .equals("archive"));
+    var moved =
+        store
+            .client()
+            .getObjectAsBytes(b ->
+                b.bucket("secrets")
+                    .key("a")
+                    .sseCustomerAlgorithm("AES256")
+                    .sseCustomerKey(key)
+                    .sseCustomerKeyMD5(md5));
+    assertThat(moved.asByteArray()).isEqualTo(BODY);
   }
 
   private static void assertConforms(OpenApiValidator openApi, String path, String template) {
