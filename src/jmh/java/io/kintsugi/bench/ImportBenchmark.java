@@ -20,6 +20,7 @@ import java.util.concurrent.TimeUnit;
 /// The two take turns in going first, and each copy gets a new bucket. The first round warms up the
 /// node and the page cache and is not counted.
 public final class ImportBenchmark {
+  private static final int SOURCE_DRIVES = 4;
   private static final int SMALL_BYTES = 4 << 10;
   private static final int PART_BYTES = 16 << 20;
   private static final int LARGE_MIB = 32;
@@ -44,7 +45,8 @@ public final class ImportBenchmark {
     var parent = arguments.length > 3 ? arguments[3] : System.getProperty("java.io.tmpdir");
     var directory = Files.createTempDirectory(Path.of(parent), "kintsugi-bench");
     var program = System.getenv().getOrDefault("MINIO", "minio");
-    try (var minio = new MinioStore(program, directory.resolve("minio"), 1);
+    try (var minio =
+            new MinioStore(program, directory.resolve("minio"), 1, SOURCE_DRIVES, Map.of());
         var node = BenchNode.start(Files.createDirectory(directory.resolve("node")))) {
       var benchmark = new ImportBenchmark(node, minio, directory);
       node.request("POST", "/admin/cluster-key/confirm", "{}");

@@ -44,6 +44,12 @@ final class MinioStore implements ComparedStore {
   /// MinIO uses TLS if `root/certs` has `public.crt` and `private.key`.
   MinioStore(String program, Path root, int nodeCount, Map<String, String> settings)
       throws Exception {
+    this(program, root, nodeCount, ComparedStore.disksPerNode(nodeCount), settings);
+  }
+
+  MinioStore(
+      String program, Path root, int nodeCount, int disksPerNode, Map<String, String> settings)
+      throws Exception {
     this.program = program;
     this.root = Files.createDirectories(root);
     var ports = BenchCommands.findFreePorts(nodeCount);
@@ -55,7 +61,7 @@ final class MinioStore implements ComparedStore {
     var disks = new ArrayList<String>();
     for (int node = 1; node <= nodeCount; node++) {
       var host = nodeCount == 1 ? "" : "https://" + address + ":" + ports.get(node - 1);
-      for (int disk = 1; disk <= ComparedStore.disksPerNode(nodeCount); disk++) {
+      for (int disk = 1; disk <= disksPerNode; disk++) {
         disks.add(host + Files.createDirectories(root.resolve("n" + node + "/disk-" + disk)));
       }
     }
