@@ -81,9 +81,7 @@ public final class CatalogRestripeContract {
       return new TransitionsEnqueued(
           enqueued + other.enqueued,
           obsolete + other.obsolete,
-          Stream.concat(blockedClasses.stream(), other.blockedClasses.stream())
-              .distinct()
-              .toList(),
+          Stream.concat(blockedClasses.stream(), other.blockedClasses.stream()).distinct().toList(),
           allFailures);
     }
   }

@@ -35,7 +35,11 @@ class ClusterStorageClassIT {
       cluster.awaitOriginsUp(9);
       var first = cluster.node("n1");
       var origins =
-          first.rest().get("/api/v1/origins").path("origins").valueStream()
+          first
+              .rest()
+              .get("/api/v1/origins")
+              .path("origins")
+              .valueStream()
               .map(origin -> origin.path("id").asText())
               .filter(id -> id.endsWith("disk-1"))
               .collect(Collectors.joining(" "));

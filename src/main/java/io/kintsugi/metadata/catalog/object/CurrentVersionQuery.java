@@ -21,8 +21,7 @@ final class CurrentVersionQuery {
   private static final String TEMPLATE =
       "SELECT u.n, b.bucket_id, b.versioning, "
           + ObjectRowMapper.COLUMNS_WITHOUT_PARTS
-          + ObjectRowMapper.REPORTED_CLASS
-          + ", %s, CASE WHEN o.current_id IS NULL THEN NOT require_key(b.bucket_id, u.key)"
+          + "%s, CASE WHEN o.current_id IS NULL THEN NOT require_key(b.bucket_id, u.key)"
           + " ELSE (v.version_id, v.bucket_id, v.key, b.name)"
           + " IS DISTINCT FROM (o.current_id, b.bucket_id, u.key, $1) END AS version_lost"
           + """
@@ -36,10 +35,18 @@ final class CurrentVersionQuery {
            %s
           """;
 
+  /// The segment tells the class of most versions, which saves each statement a look at the
+  /// classes.
+  private static final String CLASS_BY_SEGMENT =
+      """
+      , CASE WHEN s.storage_class = 'STANDARD' AND v.storage_class IS NULL AND v.data_id IS NULL
+             THEN v.headers ->> 'x-amz-storage-class' ELSE reported_class(v.version_id) END AS reported_class
+      """;
+
   /// Locations are aggregated, so that the version's columns are sent only once.
   private static final String WITH_SEGMENT =
       TEMPLATE.formatted(
-          SegmentRowMapper.SEGMENT_COLUMNS + ", l.*",
+          CLASS_BY_SEGMENT + ", " + SegmentRowMapper.SEGMENT_COLUMNS + ", l.*",
           """
           LEFT JOIN LATERAL (
             SELECT * FROM segment WHERE write_id = coalesce(v.data_id, v.version_id)
@@ -50,7 +57,8 @@ final class CurrentVersionQuery {
 
   private static final String WITH_PART_SIZES =
       TEMPLATE.formatted(
-          "CASE WHEN v.segments <= "
+          ObjectRowMapper.REPORTED_CLASS
+              + ", CASE WHEN v.segments <= "
               + MAX_BATCHED_SEGMENTS
               + " THEN v.part_sizes END AS part_sizes",
           "");
