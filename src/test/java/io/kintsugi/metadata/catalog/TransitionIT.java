@@ -385,6 +385,8 @@ class TransitionIT {
   @Test
   void sweepReadsOnlyWhatIsDueOrHasChanged() throws Exception {
     int objects = Integer.getInteger("kintsugi.transition.objects", 9_000);
+    // The counters of a new catalog visit every version once, and would take these for changed.
+    sweep();
     for (int first = 0; first < objects; first += 100_000) {
       catalog.sql(
           """
