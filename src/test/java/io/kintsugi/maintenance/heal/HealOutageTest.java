@@ -688,7 +688,7 @@ class HealOutageTest {
         .satisfies(task -> {
           assertThat(task.id()).isEqualTo("restripe/archive");
           assertThat(task.state()).isEqualTo(TaskState.FAILING);
-          assertThat(task.runs().lastError()).isEqualTo("cannot write");
+          assertThat(Objects.requireNonNull(task.runs()).lastError()).isEqualTo("cannot write");
         });
   }
 

@@ -82,7 +82,7 @@ public final class VersionTransfer {
     return copy(predecessor, Map.of());
   }
 
-  /// @param marks further [ImportAttributes] for the copy
+  /// Like [#copy(String)], and gives the copy these [ImportAttributes] too.
   public Future<String> copy(@Nullable String predecessor, Map<String, String> marks) {
     var identity = new HashMap<>(marks);
     identity.put(ImportAttributes.ID, version.id());
