@@ -34,6 +34,7 @@ public record S3ClientRequest(
   static final String UNSIGNED = "UNSIGNED-PAYLOAD";
   static final String PRESIGNED_AT = "X-Amz-Date";
   static final String ACCEPT_ENCODING = "accept-encoding";
+  static final String AUTHORIZATION = "authorization";
   private static final String SIGNED_AT = "x-amz-date";
 
   public static S3ClientRequest of(HttpMethod method, String key) {
@@ -108,6 +109,11 @@ public record S3ClientRequest(
   public S3ClientRequest withExpiry(Instant start, Duration validity) {
     return withQuery(PRESIGNED_AT, SigV4.TIMESTAMP_FORMAT.format(start.atOffset(ZoneOffset.UTC)))
         .withQuery("X-Amz-Expires", Long.toString(validity.toSeconds()));
+  }
+
+  /// Authenticates with a token instead of a signature.
+  public S3ClientRequest withBearerToken(String token) {
+    return withHeader(AUTHORIZATION, "Bearer " + token);
   }
 
   /// Fixes the time of the signature, which is otherwise that of each attempt.

@@ -461,7 +461,7 @@ public final class S3HttpClient {
             ? SigV4.canonicalQuery(request.query().entrySet().stream())
             : signer.presign(method, path, request.query(), headers, region, presignedAt);
     var signed =
-        presignedAt == null
+        presignedAt == null && !headers.containsKey(S3ClientRequest.AUTHORIZATION)
             ? signer.sign(
                 method,
                 path,

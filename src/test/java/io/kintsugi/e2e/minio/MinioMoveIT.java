@@ -6,6 +6,7 @@ import static io.kintsugi.e2e.support.RunningMinio.secretOf;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
@@ -21,6 +22,8 @@ import io.kintsugi.e2e.support.RunningMinio;
 import io.kintsugi.e2e.support.RunningNode;
 import io.kintsugi.e2e.support.SmallDisks;
 import java.io.IOException;
+import java.io.PipedInputStream;
+import java.io.PipedOutputStream;
 import java.net.http.HttpClient;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,6 +31,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -37,6 +41,7 @@ import java.util.Map;
 import java.util.Queue;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.BinaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -486,6 +491,60 @@ class MinioMoveIT {
   }
 
   @Test
+  void uploadThatBeganBeforeTheFinishSurvives() throws Exception {
+    old.createBucket("slow");
+    put("slow", "key", "compared");
+    var late = NodeS3Client.randomBytes(1, 1 << 20);
+    try (var proxy = new InterceptingProxy(minio.url());
+        var body = new PipedOutputStream()) {
+      var id = begin(0, proxy.url(), "--move --bucket slow");
+      var sent = new PipedInputStream(body);
+      var upload =
+          CompletableFuture.runAsync(() ->
+              old.client()
+                  .putObject(
+                      r -> r.bucket("slow").key("key"),
+                      RequestBody.fromContentProvider(() -> sent, late.length, "text/plain")));
+      body.write(late, 0, late.length / 2);
+      Runnable endUpload =
+          () -> {
+            assertThatCode(
+                    () -> {
+                      body.write(late, late.length / 2, late.length / 2);
+                      body.close();
+                    })
+                .doesNotThrowAnyException();
+            upload.join();
+          };
+      proxy.before(
+          "POST /slow",
+          () -> {
+            if (!upload.isDone()) {
+              endUpload.run();
+            }
+          });
+
+      run(0, "import finish --detach " + id);
+      await()
+          .atMost(Duration.ofSeconds(30))
+          .until(() -> upload.isDone() || status(id).path("reason").asText().contains("uploads"));
+      if (!upload.isDone()) {
+        endUpload.run();
+      }
+      await()
+          .atMost(Duration.ofSeconds(30))
+          .until(() -> !status(id).path("state").asText().equals("running"));
+      if (!status(id).path("state").asText().equals("finished")) {
+        run(0, "import finish --accept-risk hidden-objects " + id);
+      }
+
+      try (var here = here()) {
+        assertThat(Arrays.equals(here.get("slow", "key"), late)).as("The upload arrived").isTrue();
+      }
+    }
+  }
+
+  @Test
   @Tag("long")
   void objectThatChangesOnEitherSideAfterItsCopyIsCopiedAgain() throws Exception {
     minio.run("mc mb --with-versioning s/changing");
@@ -573,6 +632,7 @@ class MinioMoveIT {
     var keys = List.of("a", "a/b", "a/b/c", "a&b<c>'", "bell\u0007", "line\nfeed", "space ", "ü+%");
     keys.reversed().forEach(key -> put("odd", key, key));
     put("odd", "folder/", "");
+    put("odd", "folder/file", "below a folder that stays");
     for (var encryption : List.of(ServerSideEncryption.AES256, ServerSideEncryption.AWS_KMS)) {
       old.client()
           .putObject(
@@ -582,8 +642,9 @@ class MinioMoveIT {
 
     run(0, "import finish " + begin(0, minio.url(), "--move --bucket odd"));
 
-    assertThat(list(old, "odd")).isEmpty();
-    assertThat(listHere("odd")).hasSize(keys.size() + 3);
+    // No versioning protects a folder from a write during its deletion.
+    assertThat(list(old, "odd")).extracting(Entry::key).containsExactly("folder/");
+    assertThat(listHere("odd")).hasSize(keys.size() + 4);
     keys.forEach(key -> assertThat(read("odd", key)).isEqualTo(key));
     assertThat(read("odd", "AWS_KMS")).isEqualTo("secret");
   }

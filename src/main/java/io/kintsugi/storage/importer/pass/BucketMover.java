@@ -278,6 +278,7 @@ final class BucketMover {
     /// Only saves reading back what the [ReleaseRule] would keep anyway.
     private Future<Boolean> mayBeReleased(SourceVersion version, boolean wasLocked) {
       if (sweep == Sweep.AHEAD
+          || MoveGuard.isUnversionedFolder(version)
           || (isCurrent() && (olderStays || (sweep == Sweep.OLD && !version.isMarker())))
           || (isNullVersion(version) && !guard.isFrozen() && sweep != Sweep.REST)) {
         return Future.succeededFuture(false);

@@ -39,15 +39,19 @@ final class MoveGuard {
   private static final String PROBE_KEY = ".kintsugi-move-probe";
 
   private final PassContext pass;
+  private final MinioSource minio;
   private final BucketContext bucket;
   private final BucketPreparation preparation;
   private boolean frozen;
+  private boolean earlierWritesEnded;
 
   /// The versioning that comes closest to the present one. It cannot be turned off again.
   private String restorable = "";
 
-  MoveGuard(PassContext pass, BucketContext bucket, BucketPreparation preparation) {
+  MoveGuard(
+      PassContext pass, MinioSource minio, BucketContext bucket, BucketPreparation preparation) {
     this.pass = pass;
+    this.minio = minio;
     this.bucket = bucket;
     this.preparation = preparation;
   }
@@ -58,9 +62,23 @@ final class MoveGuard {
         .map(ClusterKeyState::copyConfirmed);
   }
 
+  /// Returns whether this is the null version of a key that ends in a slash. MinIO never versions
+  /// such a key, so no [#freeze] protects it, and it stays at the source.
+  static boolean isUnversionedFolder(SourceVersion version) {
+    return version.key().endsWith("/") && version.id().equals(SourceVersion.NULL_ID);
+  }
+
   /// Returns whether writes left null versions alone at the last [#inspect].
   boolean isFrozen() {
     return frozen;
+  }
+
+  /// Returns whether a write that began before the [#freeze] may still be running. MinIO decides at
+  /// the start of a PUT whether it replaces the null version.
+  Future<Boolean> awaitsEarlierWrites() {
+    return !frozen || earlierWritesEnded || preparation.sourceVersioning() == null
+        ? Future.succeededFuture(false)
+        : minio.isReceiving(bucket.name()).onSuccess(receiving -> earlierWritesEnded = !receiving);
   }
 
   /// Fails with an issue if nothing may be deleted in the bucket.

@@ -120,7 +120,7 @@ final class MovePass {
   }
 
   private Future<MoveGuard> guard(BucketContext bucket, BucketPreparation preparation) {
-    var guard = new MoveGuard(pass, bucket, preparation);
+    var guard = new MoveGuard(pass, minio, bucket, preparation);
     return guard
         .inspect()
         .compose(_ ->
@@ -233,7 +233,7 @@ final class MovePass {
         bucket.report(
             ImportIssueCode.LOCKED, key, version.id(), copy.locked() ? LOCKED : COVERS_LOCKED);
         olderLocked = true;
-      } else if (pass.isFinishing()) {
+      } else if (pass.isFinishing() && !MoveGuard.isUnversionedFolder(version)) {
         bucket.report(
             ImportIssueCode.DIFFERENT,
             key,
@@ -241,7 +241,7 @@ final class MovePass {
             "It is copied, but still at the source. Finish again.");
       }
     }
-    if (pass.isFinishing() && minio.isDetected()) {
+    if (pass.isFinishing() && minio.isDetected() && !key.endsWith("/")) {
       pass.tally().recordHidingSource();
     }
     return new KeyVerifier(
@@ -313,7 +313,12 @@ final class MovePass {
                 }
                 boolean current = i == source.size() - 1;
                 boolean stays = current ? !locked.isEmpty() : locked.get(i);
-                sums.add(bucket.name(), version, current, copied, stays);
+                sums.add(
+                    bucket.name(),
+                    version,
+                    current,
+                    copied,
+                    stays || MoveGuard.isUnversionedFolder(version));
                 if (!copied) {
                   bucket.listener().onCopied(version);
                 }

@@ -47,6 +47,9 @@ final class SourceReleaser {
   private static final Duration GATHER_DELAY = Duration.ofMillis(500);
   private static final Duration PATIENCE = Duration.ofMinutes(2);
 
+  private static final String WRITES_RUNNING =
+      "The move deletes nothing at the source until the uploads to the bucket have ended. Stop the applications that write to it.";
+
   /// The versions of a key as the source has listed them, oldest first.
   ///
   /// @param copied the indexes of those that have a copy
@@ -166,7 +169,13 @@ final class SourceReleaser {
       return guard
           .inspect()
           .onSuccess(_ -> frozen = guard.isFrozen())
-          .compose(_ -> listOpenUploads().mapEmpty())
+          .compose(_ -> guard.awaitsEarlierWrites())
+          .compose(waits ->
+              waits ? Future.succeededFuture(Optional.of(WRITES_RUNNING)) : compareAndDelete());
+    }
+
+    private Future<Optional<String>> compareAndDelete() {
+      return listOpenUploads()
           .compose(_ -> TaskLimiter.forEach(batch, CONCURRENT_COMPARISONS, this::compare))
           .compose(_ -> Future.all(guard.requireOtherStore(), syncJournal(), checkKey()))
           .compose(_ -> checkCopies().mapEmpty())
@@ -286,7 +295,9 @@ final class SourceReleaser {
                   && key.versions().get(next).isMarker()
                   && !key.copied().get(next),
               candidate.isNullVersion()
-                  && (!frozen || hasOpenUpload.test(candidate.version().key())),
+                  && (!frozen
+                      || MoveGuard.isUnversionedFolder(candidate.version())
+                      || hasOpenUpload.test(candidate.version().key())),
               locked.contains(id)),
           new Copy(
               equal.contains(id),

@@ -10,6 +10,12 @@ import io.kintsugi.core.ConnectionErrors;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import io.vertx.ext.auth.JWTOptions;
+import io.vertx.ext.auth.PubSecKeyOptions;
+import io.vertx.ext.auth.impl.jose.JWK;
+import io.vertx.ext.auth.impl.jose.JWT;
+import java.time.Instant;
 import java.util.Map;
 import java.util.Set;
 
@@ -104,6 +110,22 @@ public final class SourceClient {
             ? ImportFailures.retryable(ImportIssueCode.UNREADABLE, text)
             : ImportFailures.issue(ImportIssueCode.UNREADABLE, text);
     return failure.withDetails(Map.of(STATUS, Integer.toString(status)));
+  }
+
+  /// Returns a token for MinIO's metrics, as `mc admin prometheus generate` makes it.
+  public String metricsToken(Instant expiry) {
+    var key = new PubSecKeyOptions().setAlgorithm("HS512").setBuffer(settings.secretKey().reveal());
+    var claims =
+        JsonObject.of(
+            "sub",
+            settings.accessKey().reveal(),
+            "iss",
+            "prometheus",
+            "exp",
+            expiry.getEpochSecond());
+    return new JWT()
+        .addJWK(new JWK(key))
+        .sign(claims, new JWTOptions().setAlgorithm("HS512").setNoTimestamp(true));
   }
 
   public String sanitize(String text) {
