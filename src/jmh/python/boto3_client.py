@@ -25,7 +25,7 @@ def put_and_get(bucket, keys, size):
 
 
 def copy(source, key, bucket):
-    s3.copy({"Bucket": source, "Key": key}, bucket, key)
+    s3.copy({"Bucket": source, "Key": key}, bucket, key + ".copy")
 
 
 def presign(bucket, key):

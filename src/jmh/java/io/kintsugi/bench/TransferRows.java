@@ -64,6 +64,13 @@ final class TransferRows {
           row("part-copy", 1, 256 * MIB, "boto3's copy of {size}, in parts", TransferRows::partCopy)
               .as(Goal.COPY),
           row(
+                  "part-copy-within",
+                  1,
+                  256 * MIB,
+                  "boto3's copy of {size} within a bucket",
+                  TransferRows::partCopyWithin)
+              .as(Goal.COPY),
+          row(
                   "rename-folder",
                   80,
                   MIB,
@@ -206,6 +213,11 @@ final class TransferRows {
   private static Step partCopy(EverydaySide side, RowInputs in) throws Exception {
     var source = DataSet.ofRow(side, in).bucket();
     return side.programs().boto3("copy", source, in.key(0), side.newBucket())::call;
+  }
+
+  private static Step partCopyWithin(EverydaySide side, RowInputs in) throws Exception {
+    var bucket = DataSet.ofRow(side, in).bucket();
+    return side.programs().boto3("copy", bucket, in.key(0), bucket)::call;
   }
 
   private static Step rename(EverydaySide side, RowInputs in) throws Exception {
