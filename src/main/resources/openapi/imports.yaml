@@ -84,6 +84,7 @@ paths:
       operationId: removeImport
       summary: Forget an import that has ended; its buckets remain, and their lifecycle rules apply
       tags: [imports]
+      x-risks: [incomplete-copy]
       x-permission: admin
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/Import"}}
@@ -95,7 +96,7 @@ paths:
       operationId: controlImport
       summary: Pause, resume, cancel, catch up, verify or finish an import
       tags: [imports]
-      x-risks: [hidden-objects, wider-access]
+      x-risks: [hidden-objects, running-uploads, wider-access]
       x-permission: admin
       requestBody:
         required: true

@@ -189,6 +189,7 @@ public final class CatalogImportContract {
   /// @param importedId null unless the version was imported
   /// @param state the digest of the current tags and lock
   /// @param locked whether Object Lock protects it
+  /// @param ahead whether it has the mark [ImportAttributes#AHEAD]
   public record LocalVersion(
       String key,
       String versionId,
@@ -200,12 +201,14 @@ public final class CatalogImportContract {
       String importedState,
       String state,
       boolean locked,
+      boolean ahead,
       VisibleVersion visible) {
     /// Returns the version as if it had been imported from a source, and not changed since.
     public LocalVersion asCopyFrom(String sourceId) {
       var id = visible.id();
       return new LocalVersion(
-          key, versionId, sizeBytes, etag, modified, id, sourceId, state, state, locked, visible);
+          key, versionId, sizeBytes, etag, modified, id, sourceId, state, state, locked, false,
+          visible);
     }
 
     public boolean isChangedByClient() {

@@ -54,6 +54,7 @@ public final class ObjectMoveContract {
     DENIED("You are not allowed to move it."),
     LOCKED("A retention period or a legal hold protects it."),
     CUSTOMER_KEY("It is encrypted with a customer's key (SSE-C). Move it with an S3 client."),
+    IMPORTING("Its current version is still at the source of an import. Finish that first."),
     INVALID_NAME("Its new name would be empty or longer than 1,024 bytes."),
     OVERLAP("Its new name lies in what is being moved. Move it again.");
 

@@ -38,6 +38,8 @@ public enum Risk implements LabeledEnum {
   INSIDE_MINIO_DRIVE,
   /// An import would end without the objects that its source serves but does not list.
   HIDDEN_OBJECTS,
+  /// A move could delete an upload that is still running at its source.
+  RUNNING_UPLOADS,
   /// A copy would take the place of its source although it lacks some of the source's changes.
   INCOMPLETE_COPY;
 

@@ -17,6 +17,7 @@ final class InterceptingProxy implements AutoCloseable {
   private final ServerSocket listener = new ServerSocket(0, 128, InetAddress.getLoopbackAddress());
   private final AtomicReference<@Nullable Trap> trap = new AtomicReference<>();
   private volatile int targetPort;
+  private volatile @Nullable String hidden;
 
   InterceptingProxy(String targetUrl) throws IOException {
     forwardTo(targetUrl);
@@ -35,6 +36,11 @@ final class InterceptingProxy implements AutoCloseable {
   /// Runs the action once, before the next request that starts with this text is forwarded.
   void before(String requestStart, Runnable action) {
     trap.set(new Trap(requestStart, action));
+  }
+
+  /// Sends the requests that start with this text to a path that the server does not have.
+  void hide(String requestStart) {
+    hidden = requestStart;
   }
 
   private void accept() {
@@ -60,6 +66,10 @@ final class InterceptingProxy implements AutoCloseable {
             && new String(bytes, 0, Math.min(length, 200), UTF_8).startsWith(armed.requestStart())
             && trap.compareAndSet(armed, null)) {
           armed.action().run();
+        }
+        var start = hidden;
+        if (start != null && new String(bytes, 0, Math.min(length, 200), UTF_8).startsWith(start)) {
+          bytes[start.length() - 2] = '_';
         }
         to.getOutputStream().write(bytes, 0, length);
       }

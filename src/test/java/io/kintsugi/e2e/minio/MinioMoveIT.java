@@ -382,6 +382,7 @@ class MinioMoveIT {
   }
 
   @Test
+  @Order(3)
   void oldVersionIsNeverServedAsTheCurrentOne() throws Exception {
     minio.run("mc mb --with-versioning s/ahead");
     var ids = new HashMap<String, String>();
@@ -407,10 +408,55 @@ class MinioMoveIT {
             .isEqualTo("old");
       });
 
-      run(0, "import finish " + id);
+      assertThat(RunningMinio.cli(node, "buckets move ahead/moved ahead/renamed").toString())
+          .contains("still at the source");
+      run(0, "tasks cancel " + id);
+      assertThat(run(1, "import remove " + id)).contains("--accept-risk incomplete-copy");
+
+      run(0, "import finish " + begin(0, minio.url(), "--move --merge --bucket ahead"));
+      run(0, "import remove " + id);
       assertThat(read("ahead", "moved")).isEqualTo("current");
       here.client().deleteObject(r -> r.bucket("ahead").key("moved").versionId("null"));
       assertThat(read("ahead", "moved")).isEqualTo("old");
+    }
+  }
+
+  /// Runs early, because copying ahead needs spare room.
+  @Test
+  @Order(2)
+  void versionThatIsDeletedAfterItsCopyDoesNotReturnUnnoticed() throws Exception {
+    minio.run("mc mb --with-versioning s/undone");
+    put("undone", "key", "right");
+    var wrong = put("undone", "key", "wrong");
+    put("undone", "other", "stays");
+    var id = begin(0, minio.url(), "--move --bucket undone");
+    assertThat(read("undone", "key")).isEqualTo("wrong");
+    old.client().deleteObject(r -> r.bucket("undone").key("key").versionId(wrong));
+
+    assertThat(run(1, "import finish " + id))
+        .containsPattern("undone/key " + wrong + ".*deleted at the source")
+        .doesNotContain("undone/other");
+
+    try (var here = here()) {
+      here.client().deleteObject(r -> r.bucket("undone").key("key").versionId(wrong));
+    }
+    run(0, "import finish " + id);
+    assertThat(read("undone", "key")).isEqualTo("right");
+  }
+
+  @Test
+  void finishThatCannotSeeRunningUploadsNeedsAnAcceptedRisk() throws Exception {
+    old.createBucket("blind");
+    put("blind", "key", "text");
+    try (var proxy = new InterceptingProxy(minio.url())) {
+      proxy.hide("GET /minio/metrics/v3/");
+      var id = begin(0, proxy.url(), "--move --bucket blind");
+
+      assertThat(run(1, "import finish " + id)).contains("--accept-risk running-uploads");
+      assertThat(list(old, "blind")).hasSize(1);
+
+      run(0, "import finish --accept-risk running-uploads " + id);
+      assertThat(read("blind", "key")).isEqualTo("text");
     }
   }
 
@@ -774,7 +820,8 @@ class MinioMoveIT {
       var id = begin(0, proxy.url(), "--move --bucket itself");
       // This store takes over MinIO's address, and serves the copy that was made ahead.
       proxy.forwardTo(node.s3Url());
-      assertThat(run(1, "import finish " + id)).contains("this store itself");
+      assertThat(run(1, "import finish --accept-risk running-uploads " + id))
+          .contains("this store itself");
       assertThat(read("itself", "key")).isEqualTo("text");
       run(0, "tasks cancel " + id);
     }

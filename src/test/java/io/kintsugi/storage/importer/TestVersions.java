@@ -26,13 +26,14 @@ public final class TestVersions {
         "",
         "",
         false,
+        false,
         new VisibleVersion(v.id(), v.etag(), "", false));
   }
 
   public static LocalVersion originalOf(SourceVersion v) {
     var visible = new VisibleVersion(v.id(), v.etag(), "", false);
     return new LocalVersion(
-        v.key(), v.id(), 0, v.etag(), v.modified(), null, null, "", "", false, visible);
+        v.key(), v.id(), 0, v.etag(), v.modified(), null, null, "", "", false, false, visible);
   }
 
   /// Returns a copy with the properties that a text names: `locked`, `retagged`, `foreign`,
@@ -49,6 +50,7 @@ public final class TestVersions {
         "",
         properties.contains("retagged") ? "other" : "",
         properties.contains("locked"),
+        false,
         new VisibleVersion("v1", "etag", "", properties.contains("sse-c")));
   }
 }

@@ -27,6 +27,9 @@ public final class ImportAttributes {
   /// Marks a version that a move has found to be no longer current at its source.
   public static final String SUPERSEDED = PREFIX + "superseded";
 
+  /// Marks a version that a move has copied, but has not begun to delete at its source.
+  public static final String AHEAD = PREFIX + "ahead";
+
   /// The [#SOURCE] of what site replication writes. That of an import never starts with it.
   public static final String SITE_SOURCE = "site";
 

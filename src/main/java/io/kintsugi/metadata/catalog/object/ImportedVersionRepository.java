@@ -140,6 +140,7 @@ final class ImportedVersionRepository {
         attributes.getOrDefault(ImportAttributes.STATE, ""),
         ImportAttributes.stateOf(attributes),
         ObjectLockDecision.preventsDeletion(attributes, now, false),
+        attributes.containsKey(ImportAttributes.AHEAD),
         new VisibleVersion(
             ObjectRowMapper.formatId(row),
             ObjectRowMapper.toVersionRef(row).etag(),

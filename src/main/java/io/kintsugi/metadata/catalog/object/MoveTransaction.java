@@ -44,8 +44,8 @@ import org.jspecify.annotations.Nullable;
 public final class MoveTransaction {
   private static final String FIND_VERSIONS =
       """
-      SELECT %s, (SELECT trusted_now()) FROM unnest($1::uuid[]) AS u(id),
-        LATERAL (SELECT * FROM version WHERE version_id = u.id OFFSET 0) v
+      SELECT %s, (SELECT trusted_now()), EXISTS (SELECT FROM import_bucket WHERE name = $2) AS importing
+        FROM unnest($1::uuid[]) AS u(id), LATERAL (SELECT * FROM version WHERE version_id = u.id OFFSET 0) v
       """
           .formatted(ObjectRowMapper.COLUMNS_WITHOUT_PARTS);
 
@@ -99,7 +99,7 @@ public final class MoveTransaction {
             .map(SqlIds::uuid)
             .toArray(UUID[]::new);
     var heads = ObjectRowMapper.lockHeads(tx, keys);
-    var found = Database.run(tx, FIND_VERSIONS, ids);
+    var found = Database.run(tx, FIND_VERSIONS, ids, bucket);
     return Future.all(heads, found)
         .compose(_ -> {
           heads.result().stream()
@@ -138,6 +138,10 @@ public final class MoveTransaction {
             .attributes()
             .equals(ObjectRowMapper.toStringMap(version.getJsonObject("attributes")))) {
       return LeftReason.CHANGED;
+    }
+    if (version.getBoolean("importing")
+        && candidate.attributes().containsKey(ImportAttributes.SUPERSEDED)) {
+      return LeftReason.IMPORTING;
     }
     var now = TrustedTime.nowOf(version, env.clock().instant());
     if (ObjectLockDecision.preventsDeletion(candidate.attributes(), now, false)) {

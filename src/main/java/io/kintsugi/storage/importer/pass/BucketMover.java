@@ -29,6 +29,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// One sweep of a move over one bucket. It appends the missing versions of each key, oldest first,
@@ -328,6 +329,9 @@ final class BucketMover {
     }
 
     private Map<String, String> marks() {
+      if (sweep == Sweep.AHEAD && !source.get(index).isMarker()) {
+        return Map.of(ImportAttributes.AHEAD, "true");
+      }
       return isCurrent()
           ? Map.of(ImportAttributes.SOURCE, pass.sourceId())
           : Map.of(ImportAttributes.SOURCE, pass.sourceId(), ImportAttributes.SUPERSEDED, "true");
@@ -336,7 +340,9 @@ final class BucketMover {
     /// A copy lacks marks if an earlier import made it, or if it was current then.
     private Future<ObjectHead> addMarks(ObjectHead copy) {
       var marks = marks();
-      return copy.info().attributes().entrySet().containsAll(marks.entrySet())
+      var present = copy.info().attributes();
+      return present.entrySet().containsAll(marks.entrySet())
+              && !present.containsKey(ImportAttributes.AHEAD)
           ? Future.succeededFuture(copy)
           : pass.request(
                   CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES,
@@ -344,7 +350,8 @@ final class BucketMover {
                       bucket.name(),
                       copy.key(),
                       copy.versionId(),
-                      List.copyOf(marks.keySet()),
+                      Stream.concat(marks.keySet().stream(), Stream.of(ImportAttributes.AHEAD))
+                          .toList(),
                       marks,
                       false))
               .map(copy);

@@ -151,7 +151,7 @@ final class BucketWalker {
   }
 
   /// Returns a text that sorts shortly before all keys with the prefix.
-  private static String keyBefore(String prefix) {
+  static String keyBefore(String prefix) {
     int last = prefix.codePointBefore(prefix.length());
     var head = prefix.substring(0, prefix.length() - Character.charCount(last));
     return last > 1 && last < Character.MIN_SURROGATE ? head + (char) (last - 1) + '\uffff' : head;

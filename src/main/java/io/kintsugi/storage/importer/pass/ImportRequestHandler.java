@@ -315,7 +315,8 @@ public final class ImportRequestHandler {
         action == ImportAction.FORCE_FINISH
             ? find(id).compose(connector::isReachable).otherwise(true)
             : Future.succeededFuture(true);
-    return checked
+    return requireAcceptedRisksOfMove(request)
+        .compose(_ -> checked)
         .compose(reachable ->
             scheduler.exclusively(() ->
                 find(id)
@@ -325,6 +326,57 @@ public final class ImportRequestHandler {
                             : decide(row, decision))))
         .andThen(_ -> scheduler.wake(id))
         .map(scheduler::statusOf);
+  }
+
+  private Future<?> requireAcceptedRisksOfMove(ControlImport request) {
+    var action = request.action();
+    return find(request.id())
+        .compose(row -> {
+          if (!row.source().move() || !ImportTransitions.allows(row, action)) {
+            return Future.succeededFuture();
+          }
+          return switch (action) {
+            case FINISH, QUICK_FINISH -> requireVisibleUploads(row, request.accepted());
+            case REMOVE -> requireNoUnfinishedBucket(row, request.accepted());
+            default -> Future.succeededFuture();
+          };
+        });
+  }
+
+  private Future<Void> requireVisibleUploads(ImportRow row, AcceptedRisks accepted) {
+    if (accepted.contains(Risk.RUNNING_UPLOADS)) {
+      return Future.succeededFuture();
+    }
+    return connector
+        .showsRunningUploads(row)
+        .compose(
+            visible ->
+                visible
+                    ? Future.succeededFuture()
+                    : Future.failedFuture(
+                        Risk.RUNNING_UPLOADS.refusal(
+                            "Cannot see whether uploads to the source are still running, and the finish could delete one as it ends. Only a single MinIO server since March 2024 shows them, to a key that may read its metrics. Stop all writers, and let their uploads end.")),
+            cause ->
+                Future.failedFuture(
+                    KintsugiException.conflict(
+                        "Cannot finish %s. %s"
+                            .formatted(row.id(), KintsugiException.from(cause).text()))));
+  }
+
+  /// Only the claims of a cancelled move keep its old versions from being served as current ones.
+  private Future<Void> requireNoUnfinishedBucket(ImportRow row, AcceptedRisks accepted) {
+    return term.bus()
+        .request(CatalogImportContract.LIST_BUCKET_CLAIMS, new ListBucketClaims(null))
+        .map(found -> {
+          if (row.state() == ImportState.CANCELLED
+              && found.claims().stream().anyMatch(claim -> claim.importId().equals(row.id()))) {
+            accepted.require(
+                Risk.INCOMPLETE_COPY,
+                "Cannot remove %s: the move was not finished, so old versions would be served as current ones, and lifecycle rules would expire what exists only here. Take it up again with a move that merges, or delete its buckets."
+                    .formatted(row.id()));
+          }
+          return null;
+        });
   }
 
   /// Stops a running pass before it stores the decision, because a pass writes the claim too.

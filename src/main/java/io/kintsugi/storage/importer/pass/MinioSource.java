@@ -31,12 +31,12 @@ import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.storage.importer.move.SharedDisks.Drive;
 import io.kintsugi.storage.importer.move.SharedDisks.SourceStorage;
 import io.kintsugi.storage.importer.source.ImportFailures;
+import io.kintsugi.storage.importer.source.RunningUploads;
 import io.kintsugi.storage.importer.source.SourceClient;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.json.jackson.DatabindCodec;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
@@ -44,7 +44,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.BiFunction;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Gatherers;
 import org.jspecify.annotations.Nullable;
@@ -57,15 +56,6 @@ final class MinioSource {
 
   /// Keeps a list within the length of a note.
   private static final int MAX_LISTED_CHARS = 400;
-
-  /// As long as the clocks of an S3 client and its server may differ.
-  private static final Duration TOKEN_LIFETIME = Duration.ofMinutes(15);
-
-  /// A line of the metrics that counts running requests which can replace an object.
-  private static final Pattern RUNNING_WRITES =
-      Pattern.compile(
-          "^minio_bucket_api_inflight_total\\{.*name=\"(Put|Copy|Post|Complete)[^}]*} [1-9]",
-          Pattern.MULTILINE);
 
   private final PassContext pass;
   private final SourceClient server;
@@ -111,24 +101,12 @@ final class MinioSource {
             }));
   }
 
-  /// Returns whether MinIO is receiving an object for the bucket. Only the server that answers is
-  /// covered, and the result is false if it has no such metrics for this key.
+  /// Returns whether the source shows an upload to the bucket. If it cannot, the operator has
+  /// accepted that risk for the finish.
   Future<Boolean> isReceiving(String bucket) {
-    if (!detected) {
-      return Future.succeededFuture(false);
-    }
-    var request =
-        S3ClientRequest.get("minio/metrics/v3/bucket/api/" + bucket)
-            .withBearerToken(
-                server.metricsToken(pass.env().clock().instant().plus(TOKEN_LIFETIME)));
-    return pass.retry(() ->
-        server
-            .send(request, MAX_ARCHIVE_BYTES)
-            .map(response ->
-                response.status() / 100 != 4
-                    && RUNNING_WRITES
-                        .matcher(server.requireSuccess(response).body().toString())
-                        .find()));
+    return detected
+        ? pass.retry(() -> new RunningUploads(server, pass.env().clock()).exist(bucket))
+        : Future.succeededFuture(false);
   }
 
   /// Returns the sizes of MinIO's drives, or nothing if the key may not read them.

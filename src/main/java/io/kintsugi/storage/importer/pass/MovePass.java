@@ -209,7 +209,37 @@ final class MovePass {
         new SourceKeyWalker(pass, bucket, (source, local) -> verifyKey(bucket, source, local));
     return walker
         .run(afterKey, page -> advance(pass, bucketsDone, bucket.name(), page).map(true))
-        .compose(_ -> walker.runNamed());
+        .compose(_ -> walker.runNamed())
+        .compose(_ ->
+            pass.isFinishing() && (bucket.source().isVersioned() || pass.row().source().merge())
+                ? new SourceKeyWalker(pass, bucket, (_, local) -> findUndoneDeletion(bucket, local))
+                    .runLocal()
+                : Future.succeededFuture());
+  }
+
+  /// Reports the newest version of a key if someone other than the move has deleted its original.
+  /// The finish would otherwise make it a current object again.
+  private Future<?> findUndoneDeletion(BucketContext bucket, List<LocalVersion> local) {
+    var newest = local.isEmpty() ? null : local.getLast();
+    if (newest == null || newest.etag() == null || !isCopiedButNotMoved(newest)) {
+      return Future.succeededFuture();
+    }
+    var id = SourceVersion.idOf(newest);
+    return pass.retry(() -> bucket.source().isDeleted(newest.key(), id))
+        .onSuccess(deleted -> {
+          if (deleted) {
+            bucket.report(
+                ImportIssueCode.CONFLICT,
+                newest.key(),
+                id,
+                "It was deleted at the source after it was copied, and would be the current version here. Delete it here too, or force the finish to keep it.");
+          }
+        });
+  }
+
+  private boolean isCopiedButNotMoved(LocalVersion version) {
+    return (version.ahead() ? pass.sourceId() : PassContext.idOf(pass.row()))
+        .equals(version.source());
   }
 
   private Future<?> verifyKey(

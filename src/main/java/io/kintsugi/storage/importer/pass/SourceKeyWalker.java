@@ -2,10 +2,12 @@ package io.kintsugi.storage.importer.pass;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.common.key.Utf8Order;
 import io.kintsugi.common.throttle.TaskLimiter;
 import io.kintsugi.contract.importer.CatalogImportContract;
 import io.kintsugi.contract.importer.CatalogImportContract.GetKeyHistories;
 import io.kintsugi.contract.importer.CatalogImportContract.KeyHistories;
+import io.kintsugi.contract.importer.CatalogImportContract.ListKeys;
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.core.SequentialFutures;
@@ -21,13 +23,14 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /// Visits the keys that a bucket still has at the source, one page of the listing at a time. Unlike
-/// [BucketWalker], it never looks at keys that exist only here.
+/// [BucketWalker], it looks at keys that exist only here only if asked to.
 record SourceKeyWalker(PassContext pass, BucketContext bucket, Visitor visitor) {
   private static final int CONCURRENT_KEYS = 32;
   private static final int PAGE_KEYS = 1_000;
 
   interface Visitor {
-    /// Gets the versions of one key, oldest first. The source has at least one.
+    /// Gets the versions of one key, oldest first. The source has at least one, except in
+    /// [#runLocal].
     Future<?> visit(List<SourceVersion> source, List<LocalVersion> local);
   }
 
@@ -47,6 +50,28 @@ record SourceKeyWalker(PassContext pass, BucketContext bucket, Visitor visitor) 
               return visit(histories)
                   .compose(_ -> afterPage.apply(histories))
                   .map(more -> more && markers != null);
+            }));
+  }
+
+  /// Visits the keys that the bucket has here, without asking the source for their versions.
+  Future<Void> runLocal() {
+    var prefix = pass.row().source().prefix();
+    String[] after = {prefix.isEmpty() ? "" : BucketWalker.keyBefore(prefix)};
+    var bound = prefix.isEmpty() ? null : Utf8Order.prefixUpperBound(prefix);
+    return SequentialFutures.repeat(() ->
+        pass.retry(() ->
+                pass.request(
+                    CatalogImportContract.LIST_KEYS,
+                    new ListKeys(bucket.name(), after[0], bound, PAGE_KEYS)))
+            .compose(page -> {
+              var keys = page.keys();
+              after[0] = keys.isEmpty() ? "" : keys.getLast();
+              return visit(
+                      keys.stream()
+                          .filter(key -> key.startsWith(prefix))
+                          .map(key -> new History(key, List.of(), false))
+                          .toList())
+                  .map(keys.size() == PAGE_KEYS);
             }));
   }
 

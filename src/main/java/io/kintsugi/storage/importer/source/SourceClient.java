@@ -113,7 +113,7 @@ public final class SourceClient {
   }
 
   /// Returns a token for MinIO's metrics, as `mc admin prometheus generate` makes it.
-  public String metricsToken(Instant expiry) {
+  String metricsToken(Instant expiry) {
     var key = new PubSecKeyOptions().setAlgorithm("HS512").setBuffer(settings.secretKey().reveal());
     var claims =
         JsonObject.of(

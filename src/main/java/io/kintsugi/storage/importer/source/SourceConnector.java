@@ -82,6 +82,12 @@ public final class SourceConnector {
         .andThen(_ -> server.close());
   }
 
+  /// Returns whether the source shows the uploads that it is receiving.
+  public Future<Boolean> showsRunningUploads(ImportRow row) {
+    var server = openServer(row.source(), decrypt(row));
+    return new RunningUploads(server, clock).areVisible().andThen(_ -> server.close());
+  }
+
   /// Returns the creation times of all buckets that the key may list, sorted by name. S3 has
   /// nothing else that tells a bucket from an earlier one of its name.
   public Future<Map<String, String>> listIdentities(

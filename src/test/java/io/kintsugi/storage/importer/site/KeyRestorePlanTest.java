@@ -35,7 +35,7 @@ class KeyRestorePlanTest {
   private static LocalVersion local(int second) {
     var visible = new VisibleVersion("v" + second, "e", "", false);
     return new LocalVersion(
-        "k", visible.id(), 1, "e", at(second), null, null, "", "", false, visible);
+        "k", visible.id(), 1, "e", at(second), null, null, "", "", false, false, visible);
   }
 
   private static Instant at(int second) {

@@ -31,7 +31,8 @@ class ReplicatedKeyTest {
   void replicaReusesWhatAnImportHasCopied() {
     var time = Instant.ofEpochMilli(1_234);
     var visible = new VisibleVersion("v1", "other", "", false);
-    var copy = new LocalVersion("k", "x", 0, "etag", time, "v1", "0123", "", "", false, visible);
+    var copy =
+        new LocalVersion("k", "x", 0, "etag", time, "v1", "0123", "", "", false, false, visible);
     var original = new SiteVersion("v1", 0, "etag", time, Map.of(), false);
     var history = new SiteHistory("k", List.of(original), false);
     assertThat(new ReplicatedKey(history, List.of(copy)).differs()).isFalse();

@@ -25,7 +25,6 @@ import io.kintsugi.contract.importer.ImportContract.SourceCredentials;
 import io.kintsugi.contract.importer.ImportContract.SpaceEstimate;
 import io.kintsugi.contract.importer.ImportContract.StartImport;
 import io.kintsugi.contract.model.LabeledEnum;
-import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
@@ -185,7 +184,7 @@ public record ImportResource(RuntimeEnvironment env) {
   private Future<RestResponse> remove(RestRequest request) {
     return call(
         ImportContract.CONTROL_IMPORT,
-        new ControlImport(id(request), ImportAction.REMOVE, null, AcceptedRisks.NONE));
+        new ControlImport(id(request), ImportAction.REMOVE, null, request.acceptedRisks()));
   }
 
   private <Q extends Record> Future<RestResponse> call(
