@@ -4,6 +4,7 @@ import io.kintsugi.common.filesystem.MountTable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.Optional;
 
 /// Finds the disk behind a directory through sysfs.
@@ -61,13 +62,20 @@ final class BlockDevices {
     return major + ":" + minor;
   }
 
-  /// Resolves partitions, and volumes such as LVM or LUKS that have a single underlying device.
+  /// Resolves partitions, and volumes such as LVM or LUKS whose underlying devices all lead to one.
+  /// A device that spans several disks, such as a RAID array, counts as a disk itself.
   private static Path findDisk(Path link) throws IOException {
     var device = link.toRealPath();
     if (Files.exists(device.resolve("partition"))) {
       return findDisk(device.resolve(".."));
     }
     var underlying = device.resolve("slaves").toFile().listFiles();
-    return underlying != null && underlying.length == 1 ? findDisk(underlying[0].toPath()) : device;
+    var disks = new HashSet<Path>();
+    if (underlying != null) {
+      for (var slave : underlying) {
+        disks.add(findDisk(slave.toPath()));
+      }
+    }
+    return disks.size() == 1 ? disks.iterator().next() : device;
   }
 }
