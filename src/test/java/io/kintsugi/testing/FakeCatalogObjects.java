@@ -218,7 +218,7 @@ public final class FakeCatalogObjects {
   private synchronized StoredBucketDocuments getDocuments(GetBucketDocuments request) {
     var found = describe(documentsOf(request.bucket()), request.kinds());
     return new StoredBucketDocuments(
-        found.owner(), found.documents(), found.digests(), null, null, null, bucketsNamedAt);
+        found.owner(), found.documents(), found.digests(), null, null, null, bucketsNamedAt, false);
   }
 
   /// Returns the catalog's response for a bucket with these documents.

@@ -89,6 +89,7 @@ public final class CatalogAttributeContract {
   /// @param replica true while the bucket follows another site
   /// @param closure null if replication keeps nobody out
   /// @param namedAt when the bucket got its name, or null for a tree
+  /// @param hadAnotherOwner true if a deleted bucket or tree of this name belonged to another user
   public record StoredBucketDocuments(
       String owner,
       Map<BucketDocumentKind, String> documents,
@@ -96,7 +97,8 @@ public final class CatalogAttributeContract {
       @Nullable Boolean namesPeers,
       @Nullable Boolean replica,
       @Nullable SiteClosure closure,
-      @Nullable Instant namedAt) {
+      @Nullable Instant namedAt,
+      @Nullable Boolean hadAnotherOwner) {
     public StoredBucketDocuments {
       documents = Map.copyOf(documents);
       digests = Map.copyOf(digests);
@@ -108,7 +110,7 @@ public final class CatalogAttributeContract {
         Map<BucketDocumentKind, DocumentDigest> digests,
         @Nullable Boolean namesPeers,
         @Nullable Boolean replica) {
-      this(owner, documents, digests, namesPeers, replica, null, null);
+      this(owner, documents, digests, namesPeers, replica, null, null, false);
     }
   }
 

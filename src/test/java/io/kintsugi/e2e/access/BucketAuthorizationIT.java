@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.common.sigv4.SigV4;
 import io.kintsugi.contract.model.object.FormerAccess;
 import io.kintsugi.e2e.support.LoginClient;
 import io.kintsugi.e2e.support.NodeDatabase;
@@ -15,6 +16,7 @@ import io.kintsugi.e2e.support.NodeS3Client;
 import io.kintsugi.e2e.support.RunningNode;
 import io.kintsugi.gateway.rest.RestTestClient;
 import io.kintsugi.gateway.s3.RawS3Client;
+import io.kintsugi.gateway.s3.SignedForm;
 import io.kintsugi.tool.cli.CliResult;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
@@ -25,9 +27,12 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
@@ -36,6 +41,8 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import javax.crypto.Mac;
+import javax.crypto.spec.SecretKeySpec;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -2015,6 +2022,128 @@ class BucketAuthorizationIT {
 
     assertThat(anonymous.call("PUT", url, "content").status()).isEqualTo(403);
     assertThat(anonymous.call("PUT", presignPut(key, "k"), "content").status()).isEqualTo(200);
+  }
+
+  @Test
+  void presignedFormDoesNotOpenALaterBucketOfAnotherOwner() {
+    var key = createWriteKey("ann");
+    var signedAt = Instant.now().minusSeconds(5);
+    deleteBucketAfterAMoment();
+    createKey("bob", JsonObject.of(bucket, "owner")).createBucket(r -> r.bucket(bucket));
+
+    assertThat(postFormV4(key, signedAt, "eq")).isEqualTo(403);
+    assertThat(postFormV4(key, Instant.now(), "eq")).isEqualTo(204);
+    assertThat(postFormV4(key, Instant.now(), "starts-with")).as("unsigned time").isEqualTo(403);
+    assertThat(postFormV4(createWriteKey("bob"), signedAt, "eq")).isEqualTo(204);
+  }
+
+  @Test
+  void version2WorksOnlyForTheOwnerOnceTheNameHasHadAnother() {
+    var annsKey = createWriteKey("ann");
+    var bobsKey = createWriteKey("bob");
+    deleteBucketAfterAMoment();
+    ann.createBucket(r -> r.bucket(bucket));
+    assertThat(putV2(bobsKey, bucket, null).status()).isEqualTo(200);
+    assertThat(postFormV2(bobsKey)).isEqualTo(204);
+    ann.deleteObject(r -> r.bucket(bucket).key("k"));
+    ann.deleteBucket(r -> r.bucket(bucket));
+
+    var owner = createKey("bob", JsonObject.of(bucket, "owner"));
+    // A bucket of his own in between does not make the name forget Ann.
+    assertThat(createAndDelete(owner, bucket)).isEqualTo(OK);
+    owner.createBucket(r -> r.bucket(bucket));
+
+    var refused = putV2(annsKey, bucket, null);
+    assertThat(refused.status()).isEqualTo(403);
+    assertThat(refused.response().body()).contains("Version 4");
+    assertThat(postFormV2(annsKey)).isEqualTo(403);
+    assertThat(putV2(bobsKey, bucket, null).status()).isEqualTo(200);
+    assertThat(postFormV2(bobsKey)).isEqualTo(204);
+    var copies = bucket + "-copies";
+    ann.createBucket(r -> r.bucket(copies));
+    assertThat(putV2(annsKey, copies, bucket + "/k").status()).isEqualTo(403);
+    assertThat(putV2(bobsKey, copies, bucket + "/k").status()).isEqualTo(200);
+  }
+
+  private JsonObject createWriteKey(String user) {
+    var request = JsonObject.of("user", user, "grants", JsonObject.of("*", "write"));
+    return admin("POST", "/api/v1/keys", request);
+  }
+
+  /// Writes the key `k` through a presigned URL with Signature Version 2.
+  private RestTestClient.Response putV2(JsonObject key, String target, @Nullable String source) {
+    long expires = Instant.now().plusSeconds(300).getEpochSecond();
+    var header = source == null ? "" : "x-amz-copy-source:" + source + "\n";
+    var text = "PUT\n\n\n" + expires + "\n" + header + "/" + target + "/k";
+    var url =
+        "/%s/k?AWSAccessKeyId=%s&Expires=%s&Signature=%s%s"
+            .formatted(
+                target,
+                key.getString("access_key"),
+                expires,
+                URLEncoder.encode(signV2(key, text), UTF_8),
+                source == null ? "" : "&x-amz-copy-source=" + source);
+    return anonymous.call("PUT", url, null);
+  }
+
+  private static String signV2(JsonObject key, String text) {
+    try {
+      var mac = Mac.getInstance("HmacSHA1");
+      mac.init(new SecretKeySpec(key.getString("secret_key").getBytes(UTF_8), "HmacSHA1"));
+      return Base64.getEncoder().encodeToString(mac.doFinal(text.getBytes(UTF_8)));
+    } catch (GeneralSecurityException e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  private int postFormV2(JsonObject key) {
+    var policy = formPolicy("");
+    return postForm(
+        policy,
+        Map.of("AWSAccessKeyId", key.getString("access_key"), "signature", signV2(key, policy)));
+  }
+
+  /// @param timeOperator how the policy compares `x-amz-date`
+  private int postFormV4(JsonObject key, Instant signedAt, String timeOperator) {
+    var time = signedAt.truncatedTo(ChronoUnit.SECONDS).toString().replaceAll("[-:]", "");
+    var date = time.substring(0, 8);
+    var credential = key.getString("access_key") + "/" + date + "/us-east-1/s3/aws4_request";
+    var policy =
+        formPolicy(
+            "{'x-amz-algorithm':'%s'},{'x-amz-credential':'%s'},['%s','$x-amz-date','%s'],"
+                .formatted(
+                    SigV4.ALGORITHM,
+                    credential,
+                    timeOperator,
+                    timeOperator.equals("eq") ? time : ""));
+    var signingKey = SigV4.signingKey(key.getString("secret_key"), date, "us-east-1");
+    return postForm(
+        policy,
+        Map.of(
+            "x-amz-algorithm",
+            SigV4.ALGORITHM,
+            "x-amz-credential",
+            credential,
+            "x-amz-date",
+            time,
+            "x-amz-signature",
+            SigV4.sign(signingKey, policy)));
+  }
+
+  private String formPolicy(String conditions) {
+    var policy =
+        "{'expiration':'%s','conditions':[%s{'bucket':'%s'},{'key':'k'}]}"
+            .formatted(Instant.now().plusSeconds(300), conditions, bucket);
+    return Base64.getEncoder().encodeToString(policy.replace('\'', '"').getBytes(UTF_8));
+  }
+
+  private int postForm(String policy, Map<String, String> signature) {
+    var fields = new HashMap<>(signature);
+    fields.putAll(Map.of("key", "k", "policy", policy));
+    var body = new String(SignedForm.body(fields, "content".getBytes(UTF_8)), UTF_8);
+    return anonymous
+        .call("POST", "/" + bucket, body, "Content-Type", SignedForm.CONTENT_TYPE)
+        .status();
   }
 
   /// Returns the path and query of a presigned upload.

@@ -55,7 +55,7 @@ record SigV2Signature(
     return isPresigned(head) || (authorization != null && authorization.startsWith(SCHEME));
   }
 
-  private static boolean isPresigned(S3RequestHead head) {
+  static boolean isPresigned(S3RequestHead head) {
     return head.hasParam("AWSAccessKeyId") || head.hasParam("Signature");
   }
 

@@ -64,7 +64,7 @@ public record SigV4Signature(
           "x-amz-content-sha256");
 
   /// Returns when the URL of an authenticated request was presigned, or null if it was not.
-  public static @Nullable Instant findTimeOfUrl(S3RequestHead head) {
+  static @Nullable Instant findTimeOfUrl(S3RequestHead head) {
     var timestamp = isPresigned(head) ? head.param("X-Amz-Date") : null;
     return timestamp == null ? null : parseTimestamp(timestamp, true);
   }

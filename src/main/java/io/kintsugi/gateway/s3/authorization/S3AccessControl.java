@@ -22,9 +22,9 @@ import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.model.object.StoredHeaders;
 import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.gateway.s3.auth.Presigning;
 import io.kintsugi.gateway.s3.auth.S3Authorizer;
 import io.kintsugi.gateway.s3.auth.S3Authorizer.RequiredAccess;
-import io.kintsugi.gateway.s3.auth.SigV4Signature;
 import io.kintsugi.gateway.s3.bucket.BucketDocumentCache;
 import io.kintsugi.gateway.s3.http.S3RequestContext;
 import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
@@ -132,7 +132,7 @@ public final class S3AccessControl {
         .compose(_ -> {
           requireExpectedOwner(context, "x-amz-expected-bucket-owner", context.documents(), rules);
           rejectAnonymousOverrides(context, operation);
-          rejectUrlForEarlierBucket(context, rules);
+          rejectPresignedForEarlierBucket(context, context.documents(), rules);
           return required.size() > 1
               ? authorizeSource(context, access, required.getLast())
               : Future.succeededFuture();
@@ -230,6 +230,7 @@ public final class S3AccessControl {
                       .withCopySource(read.bucket(), key))
               .compose(_ -> {
                 requireExpectedOwner(context, "x-amz-source-expected-bucket-owner", stored, rules);
+                rejectPresignedForEarlierBucket(context, stored, rules);
                 return Future.succeededFuture();
               });
         });
@@ -269,16 +270,28 @@ public final class S3AccessControl {
     }
   }
 
-  /// A URL that is older than a user's bucket was meant for an earlier one of its name. That user's
-  /// own URLs are spared, because a slow clock would refuse them right after the creation. So are
-  /// the buckets of `admin`, which may have been imported along with their URLs.
-  private void rejectUrlForEarlierBucket(S3RequestContext context, BucketAccessRules rules) {
-    var signedAt = SigV4Signature.findTimeOfUrl(context.head());
-    if (signedAt != null
-        && !rules.owner().equals(Principal.ADMIN_USER)
-        && !rules.owner().equals(context.authenticated().principal().user())
-        && context.documents().wasNamedAfter(signedAt.plusSeconds(1), env.clock().instant())) {
-      throw S3GatewayException.accessDenied("The URL was signed before the bucket was created.");
+  /// A URL or form that is older than a user's bucket was meant for an earlier one of its name, and
+  /// one of unknown age may have been. That user's own are spared, because a slow clock would
+  /// refuse them right after the creation. So are the buckets of `admin`, which may have been
+  /// imported along with their URLs.
+  private void rejectPresignedForEarlierBucket(
+      S3RequestContext context, BucketDocuments stored, BucketAccessRules rules) {
+    var form = context.exchange().formPresigning();
+    var presigning = form == null ? Presigning.ofUrl(context.head()) : form;
+    if (presigning == null
+        || rules.owner().equals(Principal.ADMIN_USER)
+        || rules.owner().equals(context.authenticated().principal().user())) {
+      return;
+    }
+    var signedAt = presigning.signedAt();
+    if (signedAt == null && stored.hadAnotherOwner()) {
+      throw S3GatewayException.accessDenied(
+          "The URL or form does not say when it was signed, and may be for an earlier bucket of this"
+              + " name. Use Signature Version 4; in boto3, set signature_version to s3v4.");
+    }
+    if (signedAt != null && stored.wasNamedAfter(signedAt.plusSeconds(1), env.clock().instant())) {
+      throw S3GatewayException.accessDenied(
+          "The URL or form was signed before the bucket was created.");
     }
   }
 

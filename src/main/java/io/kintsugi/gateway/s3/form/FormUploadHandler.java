@@ -9,6 +9,7 @@ import io.kintsugi.contract.catalog.CatalogContract.CheckQuota;
 import io.kintsugi.contract.catalog.CatalogContract.QuotaChecked;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.s3.auth.AuthenticatedRequest;
+import io.kintsugi.gateway.s3.auth.Presigning;
 import io.kintsugi.gateway.s3.auth.S3Authenticator;
 import io.kintsugi.gateway.s3.form.PostPolicy.SizeRange;
 import io.kintsugi.gateway.s3.http.S3Exchange;
@@ -100,7 +101,7 @@ public final class FormUploadHandler {
         .authenticateForm(exchange.loginAttempt(), form.fields(), head)
         .compose(authenticated -> {
           var put = S3OperationParser.parse(head, hostBucket);
-          var size = checkPolicy(form, requireNonNull(put.bucket()));
+          var size = checkPolicy(exchange, form, requireNonNull(put.bucket()));
           return pipeline
               .authorize(exchange, authenticated, put)
               .compose(context ->
@@ -119,13 +120,14 @@ public final class FormUploadHandler {
   }
 
   /// Only an anonymous form has no policy.
-  private SizeRange checkPolicy(UploadForm form, String bucket) {
+  private SizeRange checkPolicy(S3Exchange exchange, UploadForm form, String bucket) {
     var encoded = form.fields().get("policy");
     if (encoded == null) {
       return SizeRange.ANY;
     }
     var policy = PostPolicy.parse(encoded);
     policy.check(form, bucket, env.clock().instant());
+    exchange.setFormPresigning(new Presigning(policy.signedAt()));
     return policy.size();
   }
 

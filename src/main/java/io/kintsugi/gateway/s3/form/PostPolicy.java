@@ -5,9 +5,11 @@ import com.fasterxml.jackson.core.json.JsonReadFeature;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
+import io.kintsugi.common.sigv4.SigV4;
 import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import java.io.IOException;
+import java.time.DateTimeException;
 import java.time.Instant;
 import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
@@ -19,6 +21,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /// The signed policy of a form upload, which limits its fields, its size and its lifetime.
 record PostPolicy(Instant expiration, List<Condition> conditions, SizeRange size) {
@@ -138,6 +141,21 @@ record PostPolicy(Instant expiration, List<Condition> conditions, SizeRange size
 
   private static String lowerCase(String text) {
     return text.toLowerCase(Locale.ROOT);
+  }
+
+  /// Returns the `x-amz-date` that the policy requires, or null if it fixes no valid one. The field
+  /// itself is not signed.
+  @Nullable Instant signedAt() {
+    for (var condition : conditions) {
+      if (condition.field().equals("x-amz-date") && !condition.prefixOnly()) {
+        try {
+          return SigV4.parseTimestamp(condition.value());
+        } catch (DateTimeException _) {
+          return null;
+        }
+      }
+    }
+    return null;
   }
 
   /// Throws AccessDenied unless all conditions hold and every field, as well as the bucket, has a

@@ -4,6 +4,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.requests.RequestRecorder;
+import io.kintsugi.gateway.s3.auth.Presigning;
 import io.kintsugi.gateway.s3.authorization.RequestAccess;
 import io.kintsugi.gateway.s3.protocol.ErrorElements;
 import io.kintsugi.gateway.s3.protocol.HttpHeaderFormat;
@@ -67,6 +68,7 @@ public final class S3Exchange {
   private @Nullable Supplier<S3Operation> claimedOperation;
   private @Nullable String bucket;
   private @Nullable RequestAccess access;
+  private @Nullable Presigning formPresigning;
   private Function<S3GatewayException, XmlWriter> errorFormat = this::errorDocument;
   private Runnable disconnectHandler = () -> {};
   private ReadStream<Buffer> body;
@@ -214,6 +216,15 @@ public final class S3Exchange {
   /// Names the bucket of a request that has failed, perhaps before its operation was known.
   public void setBucket(@Nullable String addressed) {
     bucket = addressed;
+  }
+
+  /// Returns null unless the request is a signed form.
+  public @Nullable Presigning formPresigning() {
+    return formPresigning;
+  }
+
+  public void setFormPresigning(Presigning presigning) {
+    formPresigning = presigning;
   }
 
   public void setAccess(RequestAccess requestAccess) {

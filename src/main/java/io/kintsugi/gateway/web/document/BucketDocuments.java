@@ -52,7 +52,8 @@ public final class BucketDocuments {
             stored.namesPeers(),
             stored.replica(),
             stored.closure(),
-            stored.namedAt());
+            stored.namedAt(),
+            stored.hadAnotherOwner());
     this.cache = cache;
     this.failure = failure;
   }
@@ -144,6 +145,11 @@ public final class BucketDocuments {
         && stored.namesPeers() == null
         && namedAt.isAfter(time)
         && !namedAt.isAfter(now);
+  }
+
+  /// Returns whether a deleted bucket or tree of this name belonged to another user.
+  public boolean hadAnotherOwner() {
+    return Boolean.TRUE.equals(stored.hadAnotherOwner());
   }
 
   public boolean isSameAs(BucketDocuments other) {

@@ -56,11 +56,13 @@ public final class BucketDocumentRepository {
       CatalogAttributeContract.DOCUMENT_TTL.plusMillis(500).toMillis() / 1000.0;
 
   /// Returns no row for an unknown name. A bucket's expiry policy sorts after the global one.
-  /// PostgreSQL knows the length of a text without reading it. Fails if a document is lost.
+  /// PostgreSQL knows the length of a text without reading it. Fails if a document is lost. Two
+  /// former owners are enough to find one who is not the present owner.
   private static final String FIND =
       """
       SELECT n.name, found.*,
              (SELECT coalesce(revived_at, created) FROM bucket b WHERE b.name = n.name) AS named_at,
+             ARRAY(SELECT f.owner FROM former_bucket_owner f WHERE f.name = n.name LIMIT 2) AS former_owners,
              (SELECT names_peers FROM site_bucket s WHERE s.name = n.name) AS names_peers,
              (SELECT is_replica_bucket(s.name) FROM site_bucket s WHERE s.name = n.name) AS replica,
              (SELECT site_closure(n.name) FROM site) AS closure
@@ -166,7 +168,8 @@ public final class BucketDocumentRepository {
         first.getBoolean("names_peers"),
         first.getBoolean("replica"),
         closure,
-        SqlRows.instantOrNull(first, "named_at"));
+        SqlRows.instantOrNull(first, "named_at"),
+        !List.of(owner).containsAll(List.of(first.getArrayOfStrings("former_owners"))));
   }
 
   private Future<List<List<Row>>> findAll(List<String> names, List<BucketDocumentKind> kinds) {

@@ -170,6 +170,7 @@ public final class CatalogBucketHandlers {
         stored.namesPeers(),
         stored.replica(),
         stored.closure(),
-        stored.namedAt());
+        stored.namedAt(),
+        stored.hadAnotherOwner());
   }
 }

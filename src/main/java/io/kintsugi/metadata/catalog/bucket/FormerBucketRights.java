@@ -2,6 +2,7 @@ package io.kintsugi.metadata.catalog.bucket;
 
 import io.kintsugi.common.authorization.BucketPolicyParser;
 import io.kintsugi.contract.access.AccessSyntax;
+import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -21,12 +22,21 @@ import org.slf4j.LoggerFactory;
 /// still gives another user access by that name, only the former owner and administrators can
 /// create it again. Wildcards and later rights were not given for the former bucket, and do not
 /// count.
+///
+/// A deletion also records the owner for good, because a presigned request need not expire.
 public final class FormerBucketRights {
   private static final Logger LOG = LoggerFactory.getLogger(FormerBucketRights.class);
   private static final int MAX_LOGGED_HOLDERS = 20;
 
   private static final String RECORD =
-      "SELECT record_former_bucket($1, coalesce((SELECT owner FROM bucket WHERE name = $1), $2), NULL)";
+      """
+      WITH owned AS (
+        INSERT INTO former_bucket_owner
+        SELECT $1::text, coalesce((SELECT split_part(content, ';', 1) FROM bucket_document
+                                    WHERE bucket = $1 AND kind = 'acl'), $3)
+        ON CONFLICT DO NOTHING)
+      SELECT record_former_bucket($1, coalesce((SELECT owner FROM bucket WHERE name = $1), $2), NULL)
+      """;
 
   private static final String OF_ANOTHER_OWNER =
       "SELECT FROM former_bucket WHERE name = $1 AND owner IS DISTINCT FROM $2";
@@ -54,7 +64,7 @@ public final class FormerBucketRights {
   ///
   /// @param deleter counts as the owner of a bucket that an administrator has created
   public static Future<?> record(SqlConnection tx, String name, @Nullable String deleter) {
-    return Database.run(tx, RECORD, name, deleter);
+    return Database.run(tx, RECORD, name, deleter, Principal.ADMIN_USER);
   }
 
   /// Fails with FORBIDDEN if rights for a former bucket would open the new one.
