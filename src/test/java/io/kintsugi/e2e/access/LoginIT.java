@@ -552,6 +552,31 @@ class LoginIT {
         .contains("SessionToken");
   }
 
+  /// An AWS CLI before 2.13 contacts Amazon unless the endpoint is an option. It does so in any
+  /// case to exchange a token that the environment names.
+  @Test
+  @Tag("long")
+  void guideSendsTheIdentityTokenOnlyToTheNode() throws Exception {
+    var token = Files.writeString(temp.resolve("token"), provider.issueToken("ann", "staff"));
+    var commands =
+        Files.readString(Path.of("docs/how-to/set-up-logins.md"))
+            .split("With an identity token", 2)[1]
+            .split("```(sh)?", 3)[1]
+            .replace("https://storage.example.com:9001", node.s3Url())
+            .replace("/run/secrets/token", token.toString());
+    assertThat(commands).doesNotContain("AWS_WEB_IDENTITY_TOKEN_FILE");
+    var guard =
+        "aws() { [ \"$1 $2\" = '--endpoint-url %s' ] && command aws \"$@\"; }"
+            .formatted(node.s3Url());
+
+    assertThat(
+            new CommandRunner(temp)
+                .withEnv("HOME", temp.toString())
+                .withEnv("AWS_EC2_METADATA_DISABLED", "true")
+                .runChecked("sh", "-c", guard + commands))
+        .contains("shared");
+  }
+
   @Test
   @Tag("long")
   void browserSignsInWithAPasswordAndThroughTheProvider() throws Exception {
