@@ -25,6 +25,7 @@ import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.metadata.catalog.changelog.SiteChangeQuery;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.db.CatalogIntegrityMonitor;
+import io.kintsugi.metadata.catalog.db.Logged;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.metadata.catalog.quota.GarbageQuota;
 import io.vertx.core.Future;
@@ -133,19 +134,18 @@ public final class CatalogObjectHandlers {
         request -> objects.head(request).recover(integrity::onLookupFailed));
     var deleter = new ObjectDeleter(databases.general(), dispatcher.env());
     dispatcher.handleLogged(CatalogContract.DELETE_OBJECTS, deleter::delete);
-    Function<ShareVersions, Future<ShareResults>> share =
+    Function<ShareVersions, Future<Logged<ShareResults>>> share =
         request -> {
-          Function<SqlConnection, Future<ShareResults>> transaction =
-              tx -> new ShareTransaction(request, dispatcher.env(), retentionCap).run(tx);
+          Function<SqlConnection, Future<Logged<ShareResults>>> transaction =
+              tx -> new ShareTransaction(request, dispatcher.env(), retentionCap).runLogged(tx);
           return databases
               .general()
               .withPlansFor(request.versions().size())
               .inTransactionAtMostOnce(transaction)
               .onSuccess(_ -> CrashPoint.SHARE_COMMITTED.hit());
         };
-    dispatcher.handle(
+    dispatcher.handleLogged(
         CatalogRetainedContract.SHARE_VERSIONS,
-        JOURNAL_SYNC,
         dispatcher.metadataRate().byBucket(ShareVersions::bucket, share));
     var listing = new ObjectListQuery(databases.general());
     dispatcher.handle(CatalogContract.LIST_OBJECTS, CHECK_FENCE, listing::list);

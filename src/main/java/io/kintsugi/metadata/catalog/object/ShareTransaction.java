@@ -23,6 +23,7 @@ import io.kintsugi.metadata.catalog.changelog.ChangeSequencer.NewVersion;
 import io.kintsugi.metadata.catalog.cluster.TrustedTime;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.Logged;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
@@ -109,6 +110,11 @@ public final class ShareTransaction {
 
   /// Can be called once. It ends with [ChangeSequencer#append].
   public Future<ShareResults> run(SqlConnection tx) {
+    return runLogged(tx).map(Logged::result);
+  }
+
+  /// Like [#run], as the only work of its transaction.
+  Future<Logged<ShareResults>> runLogged(SqlConnection tx) {
     var versions = request.versions();
     var keys =
         versions.stream().map(v -> new BucketKey(request.bucket(), v.key())).distinct().toList();
@@ -149,7 +155,8 @@ public final class ShareTransaction {
             results.add(add(plan, bucket, version));
           }
           return write(tx, bucket, plan)
-              .map(seq -> new ShareResults(results.stream().map(r -> r.apply(seq)).toList()));
+              .map(seq -> new ShareResults(results.stream().map(r -> r.apply(seq)).toList()))
+              .map(plan.sequencer()::attachTo);
         });
   }
 
