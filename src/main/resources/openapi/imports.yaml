@@ -96,7 +96,7 @@ paths:
       operationId: controlImport
       summary: Pause, resume, cancel, catch up, verify or finish an import
       tags: [imports]
-      x-risks: [hidden-objects, running-uploads, wider-access]
+      x-risks: [hidden-objects, running-uploads, incomplete-copy, wider-access]
       x-permission: admin
       requestBody:
         required: true

@@ -47,6 +47,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
@@ -135,6 +136,11 @@ class MinioMoveIT {
     node.close();
     minio.close();
     disks.close();
+  }
+
+  @AfterEach
+  void freeSpace() throws Exception {
+    emptyTrash();
   }
 
   private static String run(int exitCode, String command) {
@@ -411,6 +417,9 @@ class MinioMoveIT {
       assertThat(RunningMinio.cli(node, "buckets move ahead/moved ahead/renamed").toString())
           .contains("still at the source");
       run(0, "tasks cancel " + id);
+      var other = begin(1, minio.url(), "--move --merge --bucket ahead --prefix other");
+      assertThat(run(1, "import finish " + other)).contains("covers all keys");
+      run(0, "tasks cancel " + other);
       assertThat(run(1, "import remove " + id)).contains("--accept-risk incomplete-copy");
 
       run(0, "import finish " + begin(0, minio.url(), "--move --merge --bucket ahead"));
@@ -430,6 +439,8 @@ class MinioMoveIT {
     var wrong = put("undone", "key", "wrong");
     put("undone", "other", "stays");
     var id = begin(0, minio.url(), "--move --bucket undone");
+    assertThat(RunningMinio.cli(node, "buckets move undone/other undone/renamed").toString())
+        .contains("still at the source");
     assertThat(read("undone", "key")).isEqualTo("wrong");
     old.client().deleteObject(r -> r.bucket("undone").key("key").versionId(wrong));
 
@@ -453,6 +464,7 @@ class MinioMoveIT {
       var id = begin(0, proxy.url(), "--move --bucket blind");
 
       assertThat(run(1, "import finish " + id)).contains("--accept-risk running-uploads");
+      assertThat(run(1, "import finish --force " + id)).contains("--accept-risk running-uploads");
       assertThat(list(old, "blind")).hasSize(1);
 
       run(0, "import finish --accept-risk running-uploads " + id);
@@ -461,6 +473,45 @@ class MinioMoveIT {
   }
 
   @Test
+  @Tag("long")
+  void objectThatIsUndeletedAtTheSourceIsNotLeftUnderItsMarker() throws Exception {
+    minio.run("mc mb --with-versioning s/undeleted");
+    put("undeleted", "key", "text");
+    var marker = old.client().deleteObject(r -> r.bucket("undeleted").key("key")).versionId();
+    run(0, "tasks cancel " + begin(0, minio.url(), "--bucket undeleted"));
+    old.client().deleteObject(r -> r.bucket("undeleted").key("key").versionId(marker));
+
+    var id = begin(1, minio.url(), "--move --merge --bucket undeleted");
+    assertThat(run(1, "import finish " + id)).contains(marker, "hides the object here");
+    assertThat(list(old, "undeleted")).hasSize(1);
+
+    try (var here = here()) {
+      here.client().deleteObject(r -> r.bucket("undeleted").key("key").versionId(marker));
+    }
+    run(0, "import finish " + id);
+    assertThat(read("undeleted", "key")).isEqualTo("text");
+  }
+
+  @Test
+  @Tag("long")
+  void finishFailsWithoutItsSourceOrItsBucket() throws Exception {
+    minio.run("mc mb --with-versioning s/dropped");
+    put("dropped", "key", "old");
+    put("dropped", "key", "current");
+    String id;
+    try (var proxy = new InterceptingProxy(minio.url())) {
+      id = begin(0, proxy.url(), "--move --bucket dropped");
+      RunningMinio.administer(work, node.s3Url(), "mc rb --force s/dropped");
+
+      assertThat(run(1, "import finish " + id)).contains("was deleted here");
+      assertThat(list(old, "dropped")).hasSize(1);
+    }
+    assertThat(run(1, "import finish --force " + id)).contains("--accept-risk incomplete-copy");
+    run(0, "tasks cancel " + id);
+  }
+
+  @Test
+  @Order(4)
   void importStopsAtTheReserveAndContinuesOnceThereIsRoom() throws Exception {
     old.createBucket("tight");
     old.put("tight", "large", new byte[4 << 20]);
@@ -539,17 +590,29 @@ class MinioMoveIT {
   @Test
   void uploadThatBeganBeforeTheFinishSurvives() throws Exception {
     old.createBucket("slow");
-    put("slow", "key", "compared");
+    // With a prefix, the move waits only once it has enabled versioning.
+    finishDuringUpload("slow", " --prefix k");
+  }
+
+  @Test
+  @Tag("long")
+  void uploadToAVersionedBucketIsNotLeftBehind() throws Exception {
+    minio.run("mc mb --with-versioning s/slower");
+    finishDuringUpload("slower", "");
+  }
+
+  private static void finishDuringUpload(String bucket, String options) throws Exception {
+    put(bucket, "key", "compared");
     var late = NodeS3Client.randomBytes(1, 1 << 20);
     try (var proxy = new InterceptingProxy(minio.url());
         var body = new PipedOutputStream()) {
-      var id = begin(0, proxy.url(), "--move --bucket slow");
+      var id = begin(0, proxy.url(), "--move --bucket " + bucket + options);
       var sent = new PipedInputStream(body);
       var upload =
           CompletableFuture.runAsync(() ->
               old.client()
                   .putObject(
-                      r -> r.bucket("slow").key("key"),
+                      r -> r.bucket(bucket).key("key"),
                       RequestBody.fromContentProvider(() -> sent, late.length, "text/plain")));
       body.write(late, 0, late.length / 2);
       Runnable endUpload =
@@ -563,7 +626,7 @@ class MinioMoveIT {
             upload.join();
           };
       proxy.before(
-          "POST /slow",
+          "POST /" + bucket,
           () -> {
             if (!upload.isDone()) {
               endUpload.run();
@@ -580,12 +643,10 @@ class MinioMoveIT {
       await()
           .atMost(Duration.ofSeconds(30))
           .until(() -> !status(id).path("state").asText().equals("running"));
-      if (!status(id).path("state").asText().equals("finished")) {
-        run(0, "import finish --accept-risk hidden-objects " + id);
-      }
+      assertThat(status(id).path("state").asText()).isEqualTo("finished");
 
       try (var here = here()) {
-        assertThat(Arrays.equals(here.get("slow", "key"), late)).as("The upload arrived").isTrue();
+        assertThat(Arrays.equals(here.get(bucket, "key"), late)).as("The upload arrived").isTrue();
       }
     }
   }

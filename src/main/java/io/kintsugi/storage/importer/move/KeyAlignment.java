@@ -25,6 +25,7 @@ public final class KeyAlignment {
   private final boolean writtenHere;
   private final boolean fromOtherAddress;
   private final Map<String, LocalVersion> unmatched = new HashMap<>();
+  private final @Nullable LocalVersion newest;
   private Instant newestUnmatched = Instant.MIN;
 
   /// Both lists are oldest first.
@@ -40,6 +41,7 @@ public final class KeyAlignment {
     fromOtherAddress = local.stream().allMatch(version -> version.source() != null);
     comparison = KeyComparison.of(source, own, sourceId);
     appendFrom = comparison.appendFrom();
+    newest = own.isEmpty() || writtenHere ? null : own.getLast();
     for (var version : own) {
       var id = SourceVersion.idOf(version);
       if (!version.equals(comparison.copies().get(id))) {
@@ -56,6 +58,15 @@ public final class KeyAlignment {
 
   public boolean isInOrder() {
     return comparison.isInOrder();
+  }
+
+  /// Returns the delete marker that hides the source's current version here, or null. A move
+  /// deletes a current marker only after all older versions, so someone else has removed it there.
+  public @Nullable LocalVersion findRemovedMarker() {
+    var current = copyOf(source.size() - 1);
+    return newest != null && newest.etag() == null && current != null && current.etag() != null
+        ? newest
+        : null;
   }
 
   /// Returns the earlier null version that a copy of this one would replace, or null.

@@ -95,8 +95,8 @@ final class BucketMover {
                             : cause)));
   }
 
-  long deletedVersions() {
-    return releaser.deletedVersions();
+  boolean hasSourceChanged() {
+    return releaser.hasSourceChanged();
   }
 
   /// Returns whether every version that the sweep has seen has a copy.
@@ -171,6 +171,15 @@ final class BucketMover {
             source.getFirst().key(),
             null,
             "Its versions are in another order here, so it stays at the source.");
+        return Future.succeededFuture();
+      }
+      var marker = alignment.findRemovedMarker();
+      if (marker != null) {
+        bucket.report(
+            ImportIssueCode.CONFLICT,
+            marker.key(),
+            SourceVersion.idOf(marker),
+            "This delete marker was removed at the source after it was copied, and hides the object here. Delete it here too.");
         return Future.succeededFuture();
       }
       if (freezing == null

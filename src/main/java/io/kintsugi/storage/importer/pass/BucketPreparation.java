@@ -78,6 +78,9 @@ final class BucketPreparation {
   /// The claim's entry for the versioning that the source gets back after a move has enabled it.
   private static final String SOURCE_VERSIONING = "source-versioning";
 
+  /// The claim's entry for the prefix that a move covers. No other import has it.
+  private static final String MOVED_PREFIX = "moved-prefix";
+
   private final PassContext pass;
   private final String name;
   private final SourceBucket source;
@@ -241,6 +244,10 @@ final class BucketPreparation {
       if (pass.kind().compares()) {
         throw ImportFailures.issue(ImportIssueCode.DIFFERENT, "The bucket is missing here.");
       }
+      if (own && claim != null && claim.bucketCreated() != null && pass.row().source().move()) {
+        throw conflict(
+            "The bucket was deleted here, with the versions that had been moved. Restore it, or cancel this move and start another.");
+      }
       return pass.writes() ? create() : Future.succeededFuture();
     }
     // A claim without a time is left by a crash right after the bucket was created.
@@ -261,12 +268,28 @@ final class BucketPreparation {
           "A bucket of this name exists here. Cancel the import and start one with merge, or delete the bucket unless a move has filled it.");
     }
     if (claim != null && same) {
+      requireCoversCancelledMove(claim);
       imported.putAll(claim.settings());
     } else if (bucket.usage().objects() > 0 || onPrimary) {
       imported.putAll(KEPT_BY_MERGE);
     }
     catchUp.restore(DeletionPolicy.of(imported), bucket.created());
     return saveClaim();
+  }
+
+  /// The claim keeps the old versions of a cancelled move from being served as current ones, and
+  /// from expiring. It ends with the import that takes it over.
+  private void requireCoversCancelledMove(BucketClaim earlier) {
+    var moved = earlier.settings().get(MOVED_PREFIX);
+    var own = pass.row().source();
+    if (moved != null && !(own.move() && moved.startsWith(own.prefix()))) {
+      throw conflict(
+          "The cancelled move %s has left versions in the bucket, so only a move can add to it that merges and covers %s. Start one, or remove %s."
+              .formatted(
+                  earlier.importId(),
+                  moved.isEmpty() ? "all keys" : "the prefix " + moved,
+                  earlier.importId()));
+    }
   }
 
   /// Claims the name first, so that a bucket that the import has created is never taken for
@@ -287,6 +310,9 @@ final class BucketPreparation {
   }
 
   Future<Void> saveClaim() {
+    if (pass.row().source().move()) {
+      imported.put(MOVED_PREFIX, pass.row().source().prefix());
+    }
     imported.put(DeletionPolicy.CLAIM_ENTRY, JsonCodec.encodeToString(catchUp.policy()));
     var next =
         new BucketClaim(

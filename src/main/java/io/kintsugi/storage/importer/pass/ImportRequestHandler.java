@@ -36,6 +36,7 @@ import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.ValidationErrors;
 import io.kintsugi.storage.importer.copy.DeletionHold;
 import io.kintsugi.storage.importer.copy.LeftoverUploads;
+import io.kintsugi.storage.importer.source.RunningUploads;
 import io.kintsugi.storage.importer.source.SourceConnector;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -315,8 +316,8 @@ public final class ImportRequestHandler {
         action == ImportAction.FORCE_FINISH
             ? find(id).compose(connector::isReachable).otherwise(true)
             : Future.succeededFuture(true);
-    return requireAcceptedRisksOfMove(request)
-        .compose(_ -> checked)
+    return checked
+        .compose(reachable -> requireAcceptedRisksOfMove(request, reachable).map(reachable))
         .compose(reachable ->
             scheduler.exclusively(() ->
                 find(id)
@@ -328,7 +329,7 @@ public final class ImportRequestHandler {
         .map(scheduler::statusOf);
   }
 
-  private Future<?> requireAcceptedRisksOfMove(ControlImport request) {
+  private Future<?> requireAcceptedRisksOfMove(ControlImport request, boolean reachable) {
     var action = request.action();
     return find(request.id())
         .compose(row -> {
@@ -337,10 +338,25 @@ public final class ImportRequestHandler {
           }
           return switch (action) {
             case FINISH, QUICK_FINISH -> requireVisibleUploads(row, request.accepted());
+            case FORCE_FINISH -> requireForcible(row, request.accepted(), reachable);
             case REMOVE -> requireNoUnfinishedBucket(row, request.accepted());
             default -> Future.succeededFuture();
           };
         });
+  }
+
+  private Future<Void> requireForcible(ImportRow row, AcceptedRisks accepted, boolean reachable) {
+    if (row.state().isEnded() || row.steps().contains(ImportStep.DRY_RUN)) {
+      return Future.succeededFuture();
+    }
+    if (reachable) {
+      return requireVisibleUploads(row, accepted);
+    }
+    accepted.require(
+        Risk.INCOMPLETE_COPY,
+        "Cannot finish %s: the source is unreachable, so current versions would be missing, and old ones would take their place. Start the source first."
+            .formatted(row.id()));
+    return Future.succeededFuture();
   }
 
   private Future<Void> requireVisibleUploads(ImportRow row, AcceptedRisks accepted) {
@@ -353,9 +369,7 @@ public final class ImportRequestHandler {
             visible ->
                 visible
                     ? Future.succeededFuture()
-                    : Future.failedFuture(
-                        Risk.RUNNING_UPLOADS.refusal(
-                            "Cannot see whether uploads to the source are still running, and the finish could delete one as it ends. Only a single MinIO server since March 2024 shows them, to a key that may read its metrics. Stop all writers, and let their uploads end.")),
+                    : Future.failedFuture(Risk.RUNNING_UPLOADS.refusal(RunningUploads.INVISIBLE)),
             cause ->
                 Future.failedFuture(
                     KintsugiException.conflict(

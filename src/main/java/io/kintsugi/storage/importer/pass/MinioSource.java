@@ -101,6 +101,10 @@ final class MinioSource {
             }));
   }
 
+  Future<Boolean> showsRunningUploads() {
+    return pass.retry(() -> new RunningUploads(server, pass.env().clock()).areVisible());
+  }
+
   /// Returns whether the source shows an upload to the bucket. If it cannot, the operator has
   /// accepted that risk for the finish.
   Future<Boolean> isReceiving(String bucket) {

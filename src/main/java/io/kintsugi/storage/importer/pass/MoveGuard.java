@@ -24,7 +24,9 @@ import io.kintsugi.storage.importer.source.SourceVersion;
 import io.kintsugi.storage.importer.source.SourceWriter;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
+import java.time.Duration;
 import java.util.Map;
+import java.util.Optional;
 import java.util.regex.Pattern;
 
 /// Checks that deleting in a bucket of the source does no harm elsewhere, and protects its null
@@ -35,6 +37,11 @@ import java.util.regex.Pattern;
 final class MoveGuard {
   static final String KEY_NOT_SAVED =
       "No copy of the cluster key is confirmed, and the moved data would be lost without that key. Save it away from this machine, and confirm the copy (`kintsugi cluster-key confirm COPY`).";
+
+  static final String WRITES_RUNNING =
+      "The move deletes nothing at the source until the uploads to the bucket have ended. Stop the applications that write to it.";
+
+  static final Duration PATIENCE = Duration.ofMinutes(2);
 
   private static final String PROBE_KEY = ".kintsugi-move-probe";
 
@@ -71,6 +78,19 @@ final class MoveGuard {
   /// Returns whether writes left null versions alone at the last [#inspect].
   boolean isFrozen() {
     return frozen;
+  }
+
+  /// Waits for the bucket's running uploads, which a finish would otherwise leave at the source. A
+  /// move of a prefix does not, because applications may go on writing to other prefixes.
+  Future<Void> awaitUploads() {
+    return !pass.isFinishing() || !pass.row().source().prefix().isEmpty()
+        ? Future.succeededFuture()
+        : pass.waitWhile(
+            PATIENCE,
+            () ->
+                minio
+                    .isReceiving(bucket.name())
+                    .map(receiving -> receiving ? Optional.of(WRITES_RUNNING) : Optional.empty()));
   }
 
   /// Returns whether a write that began before the [#freeze] may still be running. MinIO decides at

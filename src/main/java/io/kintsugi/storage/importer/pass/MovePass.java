@@ -19,6 +19,7 @@ import io.kintsugi.storage.importer.pass.BucketMover.Sweep;
 import io.kintsugi.storage.importer.pass.ImportPass.BucketWork;
 import io.kintsugi.storage.importer.source.HistoryAssembler.History;
 import io.kintsugi.storage.importer.source.ImportFailures;
+import io.kintsugi.storage.importer.source.RunningUploads;
 import io.kintsugi.storage.importer.source.SourceVersion;
 import io.vertx.core.Future;
 import java.util.ArrayList;
@@ -123,6 +124,7 @@ final class MovePass {
     var guard = new MoveGuard(pass, minio, bucket, preparation);
     return guard
         .inspect()
+        .compose(_ -> guard.awaitUploads())
         .compose(_ ->
             pass.writes() && pass.isFirst()
                 ? guard.requireOtherStore().map(guard)
@@ -167,7 +169,7 @@ final class MovePass {
           return first
               .resume(bucketsDone, afterKey)
               .compose(_ ->
-                  first.deletedVersions() == 0 && afterKey.isEmpty()
+                  !first.hasSourceChanged() && afterKey.isEmpty()
                       ? Future.succeededFuture(first)
                       : listAgain(movers, 1))
               .compose(last -> last.runNamed().map(last))
@@ -189,7 +191,7 @@ final class MovePass {
     return mover
         .run()
         .compose(_ ->
-            mover.deletedVersions() == 0 || listings == MAX_LISTINGS
+            !mover.hasSourceChanged() || listings == MAX_LISTINGS
                 ? Future.succeededFuture(mover)
                 : listAgain(movers, listings + 1));
   }
@@ -212,25 +214,31 @@ final class MovePass {
         .compose(_ -> walker.runNamed())
         .compose(_ ->
             pass.isFinishing() && (bucket.source().isVersioned() || pass.row().source().merge())
-                ? new SourceKeyWalker(pass, bucket, (_, local) -> findUndoneDeletion(bucket, local))
+                ? new SourceKeyWalker(
+                        pass, bucket, (_, local) -> findUndoneDeletions(bucket, local))
                     .runLocal()
                 : Future.succeededFuture());
   }
 
-  /// Reports the newest version of a key if someone other than the move has deleted its original.
-  /// The finish would otherwise make it a current object again.
-  private Future<?> findUndoneDeletion(BucketContext bucket, List<LocalVersion> local) {
-    var newest = local.isEmpty() ? null : local.getLast();
-    if (newest == null || newest.etag() == null || !isCopiedButNotMoved(newest)) {
-      return Future.succeededFuture();
-    }
-    var id = SourceVersion.idOf(newest);
-    return pass.retry(() -> bucket.source().isDeleted(newest.key(), id))
+  /// Reports the newest versions of a key if someone other than the move has deleted their
+  /// originals. The finish would otherwise make them current objects again.
+  private Future<?> findUndoneDeletions(BucketContext bucket, List<LocalVersion> local) {
+    var newest =
+        local.reversed().stream()
+            .takeWhile(version -> version.etag() != null && isCopiedButNotMoved(version))
+            .iterator();
+    return SequentialFutures.repeat(() ->
+        newest.hasNext() ? reportIfDeleted(bucket, newest.next()) : Future.succeededFuture(false));
+  }
+
+  private Future<Boolean> reportIfDeleted(BucketContext bucket, LocalVersion copy) {
+    var id = SourceVersion.idOf(copy);
+    return pass.retry(() -> bucket.source().isDeleted(copy.key(), id))
         .onSuccess(deleted -> {
           if (deleted) {
             bucket.report(
                 ImportIssueCode.CONFLICT,
-                newest.key(),
+                copy.key(),
                 id,
                 "It was deleted at the source after it was copied, and would be the current version here. Delete it here too, or force the finish to keep it.");
           }
@@ -376,6 +384,12 @@ final class MovePass {
         .onSuccess(saved -> {
           if (!saved) {
             pass.tally().report(ImportIssueCode.SETTING, "", null, null, MoveGuard.KEY_NOT_SAVED);
+          }
+        })
+        .compose(_ -> minio.showsRunningUploads())
+        .onSuccess(visible -> {
+          if (!visible) {
+            pass.tally().report(ImportIssueCode.SETTING, "", null, null, RunningUploads.INVISIBLE);
           }
         });
   }

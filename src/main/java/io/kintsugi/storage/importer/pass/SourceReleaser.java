@@ -45,10 +45,6 @@ final class SourceReleaser {
   private static final int BATCH_VERSIONS = 500;
   private static final int CONCURRENT_COMPARISONS = 16;
   private static final Duration GATHER_DELAY = Duration.ofMillis(500);
-  private static final Duration PATIENCE = Duration.ofMinutes(2);
-
-  private static final String WRITES_RUNNING =
-      "The move deletes nothing at the source until the uploads to the bucket have ended. Stop the applications that write to it.";
 
   /// The versions of a key as the source has listed them, oldest first.
   ///
@@ -88,7 +84,7 @@ final class SourceReleaser {
   /// Completes when no full batch is waiting for its turn.
   private Future<Void> hasRoom = Future.succeededFuture();
 
-  private long deletedVersions;
+  private boolean sourceChanged;
 
   SourceReleaser(PassContext pass, BucketContext bucket, MoveGuard guard) {
     this.pass = pass;
@@ -102,8 +98,9 @@ final class SourceReleaser {
         || (retention != null && retention.until().isAfter(now));
   }
 
-  long deletedVersions() {
-    return deletedVersions;
+  /// Returns whether a version was deleted at the source, or was found to be replaced there.
+  boolean hasSourceChanged() {
+    return sourceChanged;
   }
 
   /// Queues a version, after the older ones of its key. Completes when there is room for more, and
@@ -143,7 +140,7 @@ final class SourceReleaser {
   private Future<Void> release(List<Candidate> batch) {
     CrashPoint.IMPORT_READ_BACK.hit();
     var remaining = new ArrayList<>(batch);
-    return pass.waitWhile(PATIENCE, () -> new Round(remaining).run())
+    return pass.waitWhile(MoveGuard.PATIENCE, () -> new Round(remaining).run())
         .compose(_ -> pass.saveProgress().mapEmpty());
   }
 
@@ -171,7 +168,9 @@ final class SourceReleaser {
           .onSuccess(_ -> frozen = guard.isFrozen())
           .compose(_ -> guard.awaitsEarlierWrites())
           .compose(waits ->
-              waits ? Future.succeededFuture(Optional.of(WRITES_RUNNING)) : compareAndDelete());
+              waits
+                  ? Future.succeededFuture(Optional.of(MoveGuard.WRITES_RUNNING))
+                  : compareAndDelete());
     }
 
     private Future<Optional<String>> compareAndDelete() {
@@ -204,6 +203,7 @@ final class SourceReleaser {
               version,
               () -> copy == null ? compareMarker(candidate) : compareMetadata(candidate, copy))
           .onSuccess(issue -> {
+            sourceChanged |= issue.equals(Optional.of(ImportIssueCode.CHANGED));
             if (issue.isEmpty()) {
               equal.add(candidate.copyId());
             }
@@ -345,7 +345,7 @@ final class SourceReleaser {
         return;
       }
       candidate.key().deleted().set(candidate.index());
-      deletedVersions++;
+      sourceChanged = true;
       pass.tally().countFreed(candidate.version());
     }
 

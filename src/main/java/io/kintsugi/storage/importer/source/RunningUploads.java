@@ -9,6 +9,9 @@ import java.util.regex.Pattern;
 /// Finds the uploads that a source is receiving. S3 has no request for that, so this reads version
 /// 3 of MinIO's metrics, which cover only the server that answers.
 public record RunningUploads(SourceClient server, InstantSource clock) {
+  public static final String INVISIBLE =
+      "Cannot see whether uploads to the source are still running, and the finish could delete one as it ends. Only a single MinIO server since March 2024 shows them, to a key with the right admin:Prometheus. Stop all writers, and let their uploads end.";
+
   private static final int MAX_METRICS_BYTES = 1 << 20;
 
   /// As long as the clocks of an S3 client and its server may differ.
