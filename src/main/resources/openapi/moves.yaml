@@ -93,7 +93,7 @@ components:
             type: object
             properties:
               key: {type: string}
-              reason: {type: string, enum: [exists, changed, denied, locked, customer-key, importing, invalid-name, overlap]}
+              reason: {type: string, enum: [exists, changed, denied, locked, customer-key, importing, unreadable, invalid-name, overlap]}
               message: {type: string}
             required: [key, reason, message]
             additionalProperties: false

@@ -260,7 +260,7 @@ components:
             removed: {type: integer}
             newer: {type: integer, description: Created later and kept}
             unchanged: {type: integer}
-            skipped: {type: integer, description: Written or deleted by a client since the start}
+            skipped: {type: integer, description: "Written or deleted by a client since the start, or the earlier version is unreadable"}
             acl_reduced: {type: integer, description: Restored without public or withdrawn ACL entries}
             old_versions: {type: integer, description: Noncurrent versions that return with a deleted bucket}
             hidden: {type: integer, description: Keys that return with a deleted bucket behind a delete marker}

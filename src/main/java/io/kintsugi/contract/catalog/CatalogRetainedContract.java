@@ -67,7 +67,9 @@ public final class CatalogRetainedContract {
   public enum ShareOutcome {
     COMMITTED,
     KEY_CHANGED,
-    SOURCE_GONE
+    SOURCE_GONE,
+    /// Too few shards of the source are known to be intact.
+    SOURCE_UNREADABLE
   }
 
   /// The result for one key. `committed` is the new version, unless that is a delete marker.

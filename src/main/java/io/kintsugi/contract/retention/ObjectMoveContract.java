@@ -55,6 +55,7 @@ public final class ObjectMoveContract {
     LOCKED("A retention period or a legal hold protects it."),
     CUSTOMER_KEY("It is encrypted with a customer's key (SSE-C). Move it with an S3 client."),
     IMPORTING("Its current version is still at the source of an import. Finish that first."),
+    UNREADABLE("Too few of its shards are intact. Bring its disks back, or delete it."),
     INVALID_NAME("Its new name would be empty or longer than 1,024 bytes."),
     OVERLAP("Its new name lies in what is being moved. Move it again.");
 

@@ -4,6 +4,7 @@ import io.kintsugi.common.encryption.DataKey;
 import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ClientCopy;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareOutcome;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareResult;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
@@ -210,7 +211,9 @@ final class CopyObjectHandler {
       return Future.succeededFuture(
           new ObjectStored(copy.versionId(), copy.info(), copy.publicId(), sourceId));
     }
-    return isSameKey(request) || tracker.isAnnounced(request.requestId())
+    // Reading the source then fails with the cause, unless its disks have returned.
+    boolean unreadable = shared.outcome() == ShareOutcome.SOURCE_UNREADABLE;
+    return (isSameKey(request) && !unreadable) || tracker.isAnnounced(request.requestId())
         ? CopySource.mismatch()
         : write(request, source, job, condition);
   }

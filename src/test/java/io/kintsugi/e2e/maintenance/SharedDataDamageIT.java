@@ -14,8 +14,10 @@ import io.kintsugi.e2e.support.RunningNode;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import org.assertj.core.api.ListAssert;
+import org.assertj.core.api.SoftAssertions;
 import org.awaitility.core.ThrowingRunnable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -43,6 +45,7 @@ class SharedDataDamageIT {
       objects.copy(store, "new/b", "other/c");
       assertLowCountCausesARebuildInsteadOfACollection(node, store);
       assertBothNamesAreLost(node);
+      assertLostDataReplacesNothing(node, store);
     }
   }
 
@@ -93,6 +96,53 @@ class SharedDataDamageIT {
     assertThatNames(scanPrefix(node, "other/")).containsExactly("other/c");
     eventually(() ->
         assertThat(rest.get("/status/health").path("safety").toString()).contains("2 objects"));
+  }
+
+  private void assertLostDataReplacesNothing(RunningNode node, NodeS3Client store)
+      throws Exception {
+    var rest = node.rest();
+    var path = "/api/v1/buckets/" + BUCKET;
+    var request = rest.post("/admin/heal/request", "{\"bucket\":\"photos\",\"object\":\"new/b\"}");
+    assertThat(rest.awaitHeal(request.path("heal_request_id").asText()).path("status").asText())
+        .isEqualTo("Unrecoverable");
+    rest.put(path, "{\"soft_delete\":\"1d\"}");
+    var before = Instant.now();
+    var good = NodeS3Client.randomBytes(2, 1_000);
+    store.put(BUCKET, "other/c", good);
+
+    var s3 = store.client();
+    var upload = s3.createMultipartUpload(b -> b.bucket(BUCKET).key("other/c")).uploadId();
+    var softly = new SoftAssertions();
+    softly
+        .assertThatThrownBy(() ->
+            s3.uploadPartCopy(b ->
+                b.sourceBucket(BUCKET)
+                    .sourceKey("new/b")
+                    .destinationBucket(BUCKET)
+                    .destinationKey("other/c")
+                    .uploadId(upload)
+                    .partNumber(1)))
+        .hasMessageContaining("too few intact shards");
+    softly
+        .assertThatThrownBy(() ->
+            s3.copyObject(b ->
+                b.sourceBucket(BUCKET)
+                    .sourceKey("new/b")
+                    .destinationBucket(BUCKET)
+                    .destinationKey("other/c")))
+        .hasMessageContaining("too few intact shards");
+    softly.assertAll();
+    rest.post(path + "/restores", "{\"to\":\"%s\"}".formatted(before));
+    eventually(() ->
+        assertThat(rest.get(path + "/restores").at("/restores/0/counts/skipped").asInt()).isOne());
+    var move =
+        rest.post(
+            path + "/moves", "{\"source\":\"new/b\",\"target\":\"other/c\",\"overwrite\":true}");
+    eventually(() ->
+        assertThat(rest.get(path + "/moves/" + move.path("id").asText()).toString())
+            .contains("\"unreadable\":1"));
+
+    assertThat(store.get(BUCKET, "other/c")).isEqualTo(good);
   }
 
   /// The footers keep the first name.

@@ -44,10 +44,11 @@ import org.jspecify.annotations.Nullable;
 public final class MoveTransaction {
   private static final String FIND_VERSIONS =
       """
-      SELECT %s, (SELECT trusted_now()), EXISTS (SELECT FROM import_bucket WHERE name = $2) AS importing
+      SELECT %s, (SELECT trusted_now()), EXISTS (SELECT FROM import_bucket WHERE name = $2) AS importing,
+             %s AS unreadable
         FROM unnest($1::uuid[]) AS u(id), LATERAL (SELECT * FROM version WHERE version_id = u.id OFFSET 0) v
       """
-          .formatted(ObjectRowMapper.COLUMNS_WITHOUT_PARTS);
+          .formatted(ObjectRowMapper.COLUMNS_WITHOUT_PARTS, ShareTransaction.IS_UNREADABLE);
 
   private static final List<String> KEPT_ATTRIBUTES =
       List.of(
@@ -140,8 +141,12 @@ public final class MoveTransaction {
       return LeftReason.CHANGED;
     }
     if (version.getBoolean("importing")
-        && candidate.attributes().containsKey(ImportAttributes.SUPERSEDED)) {
+        && (candidate.attributes().containsKey(ImportAttributes.SUPERSEDED)
+            || candidate.attributes().containsKey(ImportAttributes.AHEAD))) {
       return LeftReason.IMPORTING;
+    }
+    if (version.getBoolean("unreadable")) {
+      return LeftReason.UNREADABLE;
     }
     var now = TrustedTime.nowOf(version, env.clock().instant());
     if (ObjectLockDecision.preventsDeletion(candidate.attributes(), now, false)) {

@@ -48,8 +48,9 @@ public final class PartReferenceRepository {
       SELECT coalesce(data_id, version_id), size_bytes
         FROM (SELECT * FROM version WHERE version_id = $1 OFFSET 0) v
        WHERE bucket_id = (SELECT bucket_id FROM bucket WHERE name = $2) AND key = $3
-         AND deleted_seq IS NULL AND NOT marker
-      """;
+         AND deleted_seq IS NULL AND NOT marker AND NOT %s
+      """
+          .formatted(ShareTransaction.IS_UNREADABLE);
 
   private static final String ADD_REFERENCE =
       """

@@ -47,6 +47,14 @@ import org.jspecify.annotations.Nullable;
 /// reads the sources. A concurrent delete or purge has thus either ended, or will find the new
 /// reference.
 public final class ShareTransaction {
+  /// A condition on a version `v`: healing has found too few shards of its data.
+  static final String IS_UNREADABLE =
+      """
+      EXISTS (SELECT FROM owned_segments(ARRAY[coalesce(v.data_id, v.version_id)]) w(id), LATERAL (
+        SELECT FROM heal_task t JOIN segment s USING (write_id)
+         WHERE t.write_id = w.id AND t.state = 'open' AND t.unrecoverable AND s.live OFFSET 0) lost)
+      """;
+
   /// Includes the owners of what the new versions replace, so that all are locked in one order.
   private static final String LOCK_OWNERS =
       """
@@ -60,7 +68,7 @@ public final class ShareTransaction {
   /// concurrent copy may have replaced it.
   private static final String FIND_SOURCES =
       """
-      SELECT %s, o.version_id AS owner_id, v.layout_id, gone,
+      SELECT %s, o.version_id AS owner_id, v.layout_id, gone, %s AS unreadable,
              bound_headers(v.headers, v.seq, b.former_names) ->> $4::text AS data_key, (SELECT trusted_now())
         FROM bucket b, version v, LATERAL (
           SELECT * FROM version d
@@ -70,13 +78,14 @@ public final class ShareTransaction {
        WHERE b.name = $2 AND v.version_id = ANY($1::uuid[]) AND v.bucket_id = b.bucket_id
          AND (NOT gone OR o.live_references > 0)
       """
-          .formatted(ObjectRowMapper.COLUMNS_WITHOUT_PARTS);
+          .formatted(ObjectRowMapper.COLUMNS_WITHOUT_PARTS, IS_UNREADABLE);
 
   private final ShareVersions request;
   private final RuntimeEnvironment env;
   private final RetentionCap retentionCap;
   private final Map<String, Map<String, String>> restoredAccess;
   private final Map<String, Row> sources = new HashMap<>();
+  private final Map<String, UUID> currentObjects = new HashMap<>();
   private final Map<String, CommitResult> committedCopies = new HashMap<>();
   private final List<UUID> owners = new ArrayList<>();
   private final Map<UUID, UUID> layouts = new HashMap<>();
@@ -142,6 +151,11 @@ public final class ShareTransaction {
             bucket.fence().require(request.bucket(), /* byReplication= */ false);
           }
           found.result().forEach(row -> sources.put(SqlIds.hex(row.getUUID(0)), row));
+          for (var head : heads.result()) {
+            if (!head.getBoolean("marker")) {
+              currentObjects.put(head.getString("key"), head.getUUID("version_id"));
+            }
+          }
           for (var row : repeated.result()) {
             committedCopies.put(row.getString("key"), ObjectRowMapper.toCommitResult(row));
           }
@@ -210,6 +224,9 @@ public final class ShareTransaction {
         || (source.getBoolean("gone") && !key.equals(version.keyOfSource()))) {
       return only(ShareOutcome.SOURCE_GONE);
     }
+    if (source.getBoolean("unreadable") && !mayShareUnreadable(version, source)) {
+      return only(ShareOutcome.SOURCE_UNREADABLE);
+    }
     // A restore ignores the default retention, with which an attacker could lock the data for good.
     var info =
         copy == null
@@ -247,6 +264,14 @@ public final class ShareTransaction {
         new ShareResult(
             ShareOutcome.COMMITTED,
             new CommitResult(SqlIds.hex(id), seq + position, info, publicId));
+  }
+
+  /// Such data must not take the place of another object. A restore may still give it back its
+  /// name, since its disks can return, and a copy onto itself may change its metadata.
+  private boolean mayShareUnreadable(SharedVersion version, Row source) {
+    var current = currentObjects.get(version.key());
+    return stacksVersions
+        || (current == null ? request.restore() : current.equals(source.getUUID(0)));
   }
 
   private ObjectInfo toInfo(

@@ -136,7 +136,7 @@ const COLUMNS = [
     ${format.count(counts.returned)} came back, ${format.count(counts.changed)} changed, ${format.count(counts.removed)} removed,
     ${' '}${format.count(counts.unchanged + counts.newer)} kept
     <${Detail}>${counts.old_versions > 0 && `With ${format.plural(counts.old_versions, 'old version')}`}<//>
-    <${Detail}>${counts.skipped > 0 && `${format.count(counts.skipped)} skipped, because a client changed them meanwhile`}<//>
+    <${Detail}>${counts.skipped > 0 && `${format.count(counts.skipped)} skipped, because a client changed them meanwhile or their earlier version is unreadable`}<//>
     <${Detail}>${counts.acl_reduced > 0 && `${format.count(counts.acl_reduced)} without their public or withdrawn ACL entries`}<//>
     <${Detail}>${error}<//>`],
   ['Started', ({ started }) => html`<${Time} value=${started} />`],

@@ -156,7 +156,7 @@ final class BucketRestoreCommand extends Subcommand implements Callable<Integer>
     var counts = restore.path("counts");
     long old = counts.path("old_versions").asLong();
     long hidden = counts.path("hidden").asLong();
-    return "%s come back%s%s, %s change, %s disappear, %s are unchanged, %s newer ones stay, %s skipped for concurrent writes"
+    return "%s come back%s%s, %s change, %s disappear, %s are unchanged, %s newer ones stay, %s skipped as changed meanwhile or unreadable"
         .formatted(
             counts.path("returned"),
             old > 0 ? " with " + old + " old versions" : "",
