@@ -620,7 +620,7 @@ class MinioMoveIT {
             assertThatCode(
                     () -> {
                       body.write(late, late.length / 2, late.length / 2);
-                      body.close();
+                      body.flush();
                     })
                 .doesNotThrowAnyException();
             upload.join();
@@ -867,7 +867,7 @@ class MinioMoveIT {
   @Tag("long")
   void sourceThatIsThisStoreOrReplicatesLosesNothing() throws Exception {
     minio.run("mc mb --with-versioning s/mirrored s/mirror s/itself");
-    for (var bucket : List.of("mirrored", "mirrored", "itself")) {
+    for (var bucket : List.of("mirrored", "mirrored", "itself", "itself")) {
       put(bucket, "key", "text");
     }
     minio.run(
@@ -877,14 +877,20 @@ class MinioMoveIT {
     assertThat(list(old, "mirrored")).hasSize(2);
     run(0, "tasks cancel " + replicated);
 
-    try (var proxy = new InterceptingProxy(minio.url())) {
-      var id = begin(0, proxy.url(), "--move --bucket itself");
-      // This store takes over MinIO's address, and serves the copy that was made ahead.
-      proxy.forwardTo(node.s3Url());
-      assertThat(run(1, "import finish --accept-risk running-uploads " + id))
-          .contains("this store itself");
-      assertThat(read("itself", "key")).isEqualTo("text");
-      run(0, "tasks cancel " + id);
+    old.createBucket("uncopied");
+    put("uncopied", "key", "text");
+    for (var bucket : List.of("itself", "uncopied")) {
+      try (var proxy = new InterceptingProxy(minio.url())) {
+        var id = begin(0, proxy.url(), "--move --bucket " + bucket);
+        var moved = listHere(bucket);
+        // This store takes over MinIO's address, and lists only what has been copied so far.
+        proxy.forwardTo(node.s3Url());
+        assertThat(run(1, "import finish --accept-risk running-uploads " + id))
+            .contains("this store itself");
+        assertThat(listHere(bucket)).isEqualTo(moved);
+        run(0, "tasks cancel " + id);
+      }
     }
+    assertThat(listHere("itself")).isNotEmpty();
   }
 }

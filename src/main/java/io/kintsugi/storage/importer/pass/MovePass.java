@@ -126,7 +126,7 @@ final class MovePass {
         .inspect()
         .compose(_ -> guard.awaitUploads())
         .compose(_ ->
-            pass.writes() && pass.isFirst()
+            pass.writes() && (pass.isFirst() || pass.isFinishing())
                 ? guard.requireOtherStore().map(guard)
                 : Future.succeededFuture(guard));
   }
