@@ -96,7 +96,7 @@ paths:
       operationId: controlImport
       summary: Pause, resume, cancel, catch up, verify or finish an import
       tags: [imports]
-      x-risks: [hidden-objects, running-uploads, incomplete-copy, wider-access]
+      x-risks: [hidden-objects, running-uploads, incomplete-copy, wider-access, writes-stop]
       x-permission: admin
       requestBody:
         required: true
@@ -264,7 +264,7 @@ components:
                       disk_bytes: {type: integer}
             copied: {type: integer}
             copied_bytes: {type: integer}
-            freed: {type: integer, description: "Versions that all passes of a move have deleted at the source, without the last ones before a crash"}
+            freed: {type: integer, description: Versions that all passes of a move have deleted at the source}
             freed_bytes: {type: integer}
             plan:
               type: [object, "null"]

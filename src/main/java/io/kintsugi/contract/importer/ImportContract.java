@@ -136,7 +136,7 @@ public final class ImportContract {
     HIDDEN(false),
     /// A move has copied the version, but Object Lock keeps it at the source too.
     LOCKED(false),
-    /// A move would run out of space.
+    /// A move would run out of space, or the copies would exceed a quota.
     NO_SPACE(true);
 
     private final boolean error;
@@ -328,10 +328,26 @@ public final class ImportContract {
     }
   }
 
-  /// What all passes of a move have deleted at the source. A crash loses the last seconds' counts.
+  /// What all passes of a move have deleted at the source.
   ///
   /// @param plan null except after a dry run
-  public record MoveReport(long freedVersions, long freedBytes, @Nullable MovePlan plan) {}
+  /// @param pending is not counted yet
+  public record MoveReport(
+      long freedVersions,
+      long freedBytes,
+      @Nullable MovePlan plan,
+      @Nullable PendingDeletion pending) {
+    public static final MoveReport EMPTY = new MoveReport(0, 0, null, null);
+  }
+
+  /// A request to the source whose outcome is not known. It is saved before it is sent.
+  public record PendingDeletion(String bucket, List<PendingVersion> versions) {
+    public PendingDeletion {
+      versions = List.copyOf(versions);
+    }
+  }
+
+  public record PendingVersion(String key, String id, long sizeBytes) {}
 
   /// How a move would go. Space is counted on the disks, with parity.
   ///

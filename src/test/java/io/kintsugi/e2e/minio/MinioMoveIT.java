@@ -337,6 +337,8 @@ class MinioMoveIT {
     task = supervise(id, LONG ? 2 : 0);
 
     assertThat(task.path("state").asText()).as("%s", task).isEqualTo("finished");
+    assertThat(task.at("/pass/freed").asInt())
+        .isEqualTo(expected.values().stream().mapToInt(Set::size).sum());
     try (var here = here();
         var app = connect(node.s3Url(), "app")) {
       expected.forEach((bucket, entries) -> {
@@ -535,6 +537,34 @@ class MinioMoveIT {
     } finally {
       disks.free(2);
     }
+  }
+
+  @Test
+  @Order(5)
+  void finishThatWouldStopHalfwayDeletesNothing() throws Exception {
+    old.createBucket("halfway");
+    put("halfway", "a", "fits");
+    old.put("halfway", "b", new byte[4 << 20]);
+    run(0, "buckets add halfway --quota 1MB");
+    var options = "--move --merge --bucket halfway";
+    assertThat(run(1, "import start --dry-run " + options + " " + minio.url()))
+        .contains("would exceed the quota", "It does not fit");
+    var id = begin(0, minio.url(), options);
+    assertThat(run(1, "import finish " + id)).contains("would exceed the quota");
+
+    run(0, "buckets set halfway --quota none");
+    disks.fill(2, DISK_BYTES / 20 + (1 << 20));
+    try {
+      run(0, "import finish --detach " + id);
+      await()
+          .untilAsserted(
+              () -> assertThat(status(id).path("reason").asText()).contains("deleted nothing"));
+      assertThat(list(old, "halfway")).hasSize(2);
+    } finally {
+      disks.free(2);
+    }
+    run(0, "import status --wait " + id);
+    assertThat(listHere("halfway")).hasSize(2);
   }
 
   @Test

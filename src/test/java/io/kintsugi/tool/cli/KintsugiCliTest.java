@@ -434,6 +434,20 @@ class KintsugiCliTest {
   }
 
   @Test
+  void progressPrintsEachReasonToWaitOnceWithoutTerminal() {
+    var out = new ByteArrayOutputStream();
+    var bar = new ProgressBar(new PrintStream(out, true, StandardCharsets.UTF_8), "move", false);
+    bar.show(0.5, "copying");
+    bar.showWait(0.5, "It lacks 1.5 GB.");
+    bar.showWait(0.5, "It lacks 1.4 GB.");
+    bar.showWait(0.5, "An upload is running.");
+
+    assertThat(out.toString(StandardCharsets.UTF_8))
+        .hasLineCount(3)
+        .contains("1.5 GB", "An upload");
+  }
+
+  @Test
   @Tag("slow")
   void commandsQuotedInMessagesAreValid() throws Exception {
     var quoted =

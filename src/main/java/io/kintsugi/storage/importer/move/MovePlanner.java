@@ -56,6 +56,9 @@ public final class MovePlanner {
   private final Work oldWork = new Work();
   private final Map<String, BucketSums> buckets = new LinkedHashMap<>();
 
+  /// The finish begins by freeing the versions that were copied ahead.
+  private double freedFirstBytes;
+
   /// @param freeBytes what the pool can take, or `Long.MAX_VALUE`
   /// @param limit of the downloads, in bytes per second; 0 for none
   public MovePlanner(ErasureLayout layout, SharedDisks shared, long freeBytes, long limit) {
@@ -79,7 +82,12 @@ public final class MovePlanner {
     stage.peakBytes =
         Math.max(
             stage.peakBytes, stage.growthBytes + shardBytes * Math.max(shards, shared.origins()));
-    stage.growthBytes += shardBytes * shards - (stays ? 0 : size * shared.freedPerByte());
+    double freedBytes = stays ? 0 : size * shared.freedPerByte();
+    if (isCurrent && copied) {
+      freedFirstBytes += freedBytes;
+    } else {
+      stage.growthBytes += shardBytes * shards - freedBytes;
+    }
 
     var sums = buckets.computeIfAbsent(bucket, _ -> new BucketSums());
     sums.lockedBytes += stays ? size : 0;
@@ -97,7 +105,8 @@ public final class MovePlanner {
   }
 
   public MovePlan plan() {
-    double peakBytes = Math.max(old.peakBytes, old.growthBytes + current.peakBytes);
+    double peakBytes =
+        Math.max(old.peakBytes, old.growthBytes - freedFirstBytes + current.peakBytes);
     double seconds = withTrash(oldWork.seconds, 0, oldWork.diskBytes, (double) roomBytes);
     double laterRoomBytes = roomBytes - old.growthBytes;
     double spareBytes = Math.max(0, laterRoomBytes - shared.reserveBytes());

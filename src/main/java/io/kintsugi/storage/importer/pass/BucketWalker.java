@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -128,30 +129,45 @@ final class BucketWalker {
 
   /// Visits the keys in the range of a page that exist only here.
   private Future<Void> visitUnlisted(Set<String> listed, @Nullable String through) {
-    var prefix = keyPrefix();
-    String[] after = {Utf8Order.isBefore(cursor, prefix) ? keyBefore(prefix) : cursor};
+    return forEachLocalPage(
+        pass,
+        bucket.name(),
+        cursor,
+        through,
+        keys -> visitKeys(keys.stream().filter(key -> !listed.contains(key)).toList(), Map.of()));
+  }
+
+  /// Visits the keys within the import's prefix that a bucket has here.
+  ///
+  /// @param through null to go on to the end
+  static Future<Void> forEachLocalPage(
+      PassContext pass,
+      String bucket,
+      String afterKey,
+      @Nullable String through,
+      Function<List<String>, Future<Void>> visitor) {
+    var prefix = pass.row().source().prefix();
+    String[] after = {Utf8Order.isBefore(afterKey, prefix) ? keyBefore(prefix) : afterKey};
     var bound = through == null && !prefix.isEmpty() ? Utf8Order.prefixUpperBound(prefix) : through;
     return SequentialFutures.repeat(() ->
         pass.retry(() ->
                 pass.request(
                     CatalogImportContract.LIST_KEYS,
-                    new ListKeys(bucket.name(), after[0], bound, PAGE_KEYS)))
+                    new ListKeys(bucket, after[0], bound, PAGE_KEYS)))
             .compose(page -> {
               var keys = page.keys();
               if (keys.isEmpty()) {
                 return Future.succeededFuture(false);
               }
               after[0] = keys.getLast();
-              var unlisted =
-                  keys.stream()
-                      .filter(key -> key.startsWith(prefix) && !listed.contains(key))
-                      .toList();
-              return visitKeys(unlisted, Map.of()).map(keys.size() == PAGE_KEYS);
+              return visitor
+                  .apply(keys.stream().filter(key -> key.startsWith(prefix)).toList())
+                  .map(keys.size() == PAGE_KEYS);
             }));
   }
 
   /// Returns a text that sorts shortly before all keys with the prefix.
-  static String keyBefore(String prefix) {
+  private static String keyBefore(String prefix) {
     int last = prefix.codePointBefore(prefix.length());
     var head = prefix.substring(0, prefix.length() - Character.charCount(last));
     return last > 1 && last < Character.MIN_SURROGATE ? head + (char) (last - 1) + '\uffff' : head;

@@ -11,6 +11,7 @@ import io.kintsugi.contract.importer.CatalogImportContract.ListBucketClaims;
 import io.kintsugi.contract.importer.CatalogImportContract.SaveBucketClaim;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.ImportContract.ImportStep;
+import io.kintsugi.contract.importer.ImportContract.PassCounts;
 import io.kintsugi.contract.importer.ImportContract.PassReport;
 import io.kintsugi.contract.importer.ImportContract.SourceCredentials;
 import io.kintsugi.contract.importer.ImportContract.SourceTotals;
@@ -47,6 +48,7 @@ final class ImportPass {
   private final PassContext pass;
   private final SourceConnector connector;
   private final PassReport start;
+  private final QuotaForecast quotas;
   private Map<String, String> identities = Map.of();
   private @Nullable SourceCredentials decrypted;
   private boolean ended;
@@ -55,6 +57,7 @@ final class ImportPass {
     this.pass = pass;
     this.connector = connector;
     start = pass.tally().checkpoint();
+    quotas = new QuotaForecast(pass);
   }
 
   /// @param configuredKey the access key of this node's configuration
@@ -65,8 +68,9 @@ final class ImportPass {
           var credentials = credentials();
           var minio = new MinioSource(pass, connector.openServer(source, credentials));
           pass.tally().setBucketsTotal(names.size());
-          if (start.totals() == null
-              || (source.move() && pass.isFinishing() && start.bucket() == null)) {
+          if (!MovePass.checksSpace(pass)
+              && (start.totals() == null
+                  || (source.move() && pass.isFinishing() && start.bucket() == null))) {
             countVersions(names);
           }
           var first = requireNonNullElse(start.bucket(), "");
@@ -219,7 +223,7 @@ final class ImportPass {
     return reserve
         .survey()
         .onSuccess(pool -> {
-          long freeBytes = Math.min(pool.freeBytes(), pool.shared().roomBytes());
+          long freeBytes = pool.roomBytes();
           pass.tally()
               .estimateSpace(
                   pool.layout(), freeBytes == Long.MAX_VALUE ? null : Long.valueOf(freeBytes));
@@ -258,7 +262,9 @@ final class ImportPass {
                   .run(!resumed)
                   .compose(bucket -> {
                     reserve.useBucket(preparation.bucket());
-                    return work.run(bucket, preparation, catchUp).mapEmpty();
+                    var before = pass.tally().counts();
+                    return work.run(bucket, preparation, catchUp)
+                        .compose(_ -> forecastQuota(name, before).mapEmpty());
                   });
           return pass.stoppable(visited, source::close).andThen(_ -> source.close());
         })
@@ -282,6 +288,14 @@ final class ImportPass {
                 return Future.succeededFuture();
               });
         });
+  }
+
+  private Future<?> forecastQuota(String bucket, PassCounts before) {
+    var after = pass.tally().counts();
+    return pass.kind() == ImportStep.DRY_RUN
+        ? quotas.add(
+            bucket, after.copied() - before.copied(), after.copiedBytes() - before.copiedBytes())
+        : Future.succeededFuture();
   }
 
   private Future<Void> walk(

@@ -39,11 +39,12 @@ final class ImportTransitions {
     var state = row.state();
     if (!allows(row, action)) {
       throw KintsugiException.conflict(
-          "Cannot %s %s: it is %s."
+          "Cannot %s %s: it is %s.%s"
               .formatted(
                   action.label(),
                   row.id(),
-                  row.steps().contains(ImportStep.DRY_RUN) ? "a dry run" : state.label()));
+                  row.steps().contains(ImportStep.DRY_RUN) ? "a dry run" : state.label(),
+                  action == ImportAction.REMOVE ? " Finish or cancel it first." : ""));
     }
     return switch (action) {
       case REMOVE -> row;

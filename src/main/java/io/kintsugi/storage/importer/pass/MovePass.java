@@ -3,6 +3,7 @@ package io.kintsugi.storage.importer.pass;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.key.Utf8Order;
+import io.kintsugi.common.throttle.TaskLimiter;
 import io.kintsugi.common.units.SizeFormat;
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.importer.ImportContract.BucketMovePlan;
@@ -10,6 +11,8 @@ import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.ImportContract.ImportStep;
 import io.kintsugi.contract.importer.ImportContract.MovePlan;
 import io.kintsugi.contract.importer.ImportContract.PassReport;
+import io.kintsugi.contract.importer.ImportContract.PendingVersion;
+import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.storage.importer.copy.BucketContext;
 import io.kintsugi.storage.importer.copy.VersionTransfer;
@@ -37,6 +40,9 @@ final class MovePass {
   static final String LOCKED = "Object Lock keeps it at the source too.";
   private static final String COVERS_LOCKED =
       "It stays at the source too, or a locked version would become the current one there.";
+
+  private static final String FOLDERS_STAY =
+      "Keys that end in a slash are copied, and stay at the source too.";
 
   /// MinIO lists `a/b` only once `a` is gone, so the finish lists a bucket until nothing more
   /// moves. Writers that were not stopped could keep that going.
@@ -80,11 +86,56 @@ final class MovePass {
       return resume(
           names, remaining, (bucket, _, done, afterKey) -> verify(bucket, done, afterKey));
     }
-    if (pass.isFinishing()) {
-      return sweep(remaining.stream().map(names::get).toList(), Sweep.COPIED)
-          .compose(_ -> resume(names, remaining, this::moveRest));
+    return countInterruptedDeletion()
+        .compose(_ ->
+            pass.isFinishing()
+                ? finish(names, remaining)
+                : resume(names, remaining, this::moveOld).compose(_ -> sweep(names, Sweep.AHEAD)));
+  }
+
+  /// Returns whether the pass starts with a [FinishSpaceCheck], which also counts the versions.
+  static boolean checksSpace(PassContext pass) {
+    return pass.row().source().move()
+        && pass.isFinishing()
+        && pass.writes()
+        && pass.tally().checkpoint().bucket() == null
+        && !ImportTransitions.isForced(pass.row())
+        && !pass.row().lastSearch().accepted().contains(Risk.WRITES_STOP);
+  }
+
+  private Future<Void> finish(List<String> names, List<Integer> remaining) {
+    return (checksSpace(pass)
+            ? new FinishSpaceCheck(pass, reserve).run(names, opener)
+            : Future.succeededFuture(true))
+        .compose(fits ->
+            fits
+                ? sweep(remaining.stream().map(names::get).toList(), Sweep.COPIED)
+                    .compose(_ -> resume(names, remaining, this::moveRest))
+                : Future.succeededFuture());
+  }
+
+  /// Asks the source for the outcome of a deletion whose response a crash has lost.
+  private Future<?> countInterruptedDeletion() {
+    var deletion = pass.tally().pendingDeletion();
+    if (deletion == null) {
+      return Future.succeededFuture();
     }
-    return resume(names, remaining, this::moveOld).compose(_ -> sweep(names, Sweep.AHEAD));
+    var deleted = new ArrayList<PendingVersion>();
+    return opener
+        .apply(
+            deletion.bucket(),
+            (bucket, _, _) ->
+                TaskLimiter.forEach(
+                    deletion.versions(),
+                    SourceReleaser.CONCURRENT_COMPARISONS,
+                    version ->
+                        pass.retry(() -> bucket.source().isDeleted(version.key(), version.id()))
+                            .onSuccess(gone -> {
+                              if (gone) {
+                                deleted.add(version);
+                              }
+                            })))
+        .onSuccess(_ -> pass.tally().endDeletion(deleted));
   }
 
   private Future<Void> resume(List<String> names, List<Integer> remaining, ResumableWork work) {
@@ -271,7 +322,9 @@ final class MovePass {
         bucket.report(
             ImportIssueCode.LOCKED, key, version.id(), copy.locked() ? LOCKED : COVERS_LOCKED);
         olderLocked = true;
-      } else if (pass.isFinishing() && !MoveGuard.isUnversionedFolder(version)) {
+      } else if (MoveGuard.isUnversionedFolder(version)) {
+        bucket.report(ImportIssueCode.SETTING, null, null, FOLDERS_STAY);
+      } else if (pass.isFinishing()) {
         bucket.report(
             ImportIssueCode.DIFFERENT,
             key,
@@ -301,19 +354,10 @@ final class MovePass {
                     }));
   }
 
-  /// Whether the source is MinIO is known only after the settings of a bucket have been read.
   private Future<MovePlanner> planner() {
     return planner != null
         ? Future.succeededFuture(planner)
-        : reserve
-            .survey()
-            .map(pool ->
-                new MovePlanner(
-                    pool.layout(),
-                    pool.shared(),
-                    pool.freeBytes(),
-                    pass.row().pace().bytesPerSecond()))
-            .onSuccess(created -> planner = created);
+        : reserve.createPlanner().onSuccess(created -> planner = created);
   }
 
   private Future<?> planKey(

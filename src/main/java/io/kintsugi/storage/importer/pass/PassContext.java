@@ -2,6 +2,7 @@ package io.kintsugi.storage.importer.pass;
 
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.common.lease.LeaseTerm;
+import io.kintsugi.common.throttle.TaskLimiter;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteResult;
@@ -37,6 +38,10 @@ final class PassContext extends CopyContext {
   private final ImportStep kind;
   private final PassTally tally;
   private final Runnable onProgress;
+
+  /// Keeps an older report from replacing a newer one.
+  private final TaskLimiter saves = new TaskLimiter(1);
+
   private long savedNanos;
   private @Nullable String waitReason;
 
@@ -158,14 +163,19 @@ final class PassContext extends CopyContext {
   Future<?> saveProgress() {
     requireActive();
     recordProgress();
-    if (env().nanos() - savedNanos < CHECKPOINT_INTERVAL.toNanos()) {
-      return Future.succeededFuture();
-    }
+    return env().nanos() - savedNanos < CHECKPOINT_INTERVAL.toNanos()
+        ? Future.succeededFuture()
+        : saveProgressNow();
+  }
 
+  Future<?> saveProgressNow() {
     savedNanos = env().nanos();
-    var progress = JsonCodec.encodeToString(tally.checkpoint());
-    return request(
-        CatalogImportContract.SAVE_IMPORT_PROGRESS,
-        new SaveImportProgress(row.id(), progress, env().epoch()));
+    return saves.run(() -> {
+      requireActive();
+      var progress = JsonCodec.encodeToString(tally.checkpoint());
+      return request(
+          CatalogImportContract.SAVE_IMPORT_PROGRESS,
+          new SaveImportProgress(row.id(), progress, env().epoch()));
+    });
   }
 }

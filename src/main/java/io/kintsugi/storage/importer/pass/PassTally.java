@@ -17,6 +17,8 @@ import io.kintsugi.contract.importer.ImportContract.MoveReport;
 import io.kintsugi.contract.importer.ImportContract.PassCounts;
 import io.kintsugi.contract.importer.ImportContract.PassProgress;
 import io.kintsugi.contract.importer.ImportContract.PassReport;
+import io.kintsugi.contract.importer.ImportContract.PendingDeletion;
+import io.kintsugi.contract.importer.ImportContract.PendingVersion;
 import io.kintsugi.contract.importer.ImportContract.SourceTotals;
 import io.kintsugi.contract.importer.ImportContract.SpaceEstimate;
 import io.kintsugi.contract.model.shard.ErasureLayout;
@@ -121,7 +123,7 @@ final class PassTally {
                 saved == null ? null : saved.leftOutUsers(),
                 saved == null ? null : saved.move());
     leftOutUsers = start.leftOutUsers();
-    move = start.move() == null && row.source().move() ? new MoveReport(0, 0, null) : start.move();
+    move = start.move() == null && row.source().move() ? MoveReport.EMPTY : start.move();
     checkpoint = start;
     hiddenNames = Set.copyOf(row.lastSearch().names());
     var gaps = start.listingGaps();
@@ -295,14 +297,26 @@ final class PassTally {
     leftOutUsers = new LeftOutUsers(names.size(), first);
   }
 
-  /// Counts a version that a move has deleted at the source.
-  void countFreed(SourceVersion version) {
+  void beginDeletion(PendingDeletion deletion) {
     var old = requireNonNull(move);
-    move = new MoveReport(old.freedVersions() + 1, old.freedBytes() + version.sizeBytes(), null);
+    move = new MoveReport(old.freedVersions(), old.freedBytes(), null, deletion);
+  }
+
+  @Nullable PendingDeletion pendingDeletion() {
+    return move == null ? null : move.pending();
+  }
+
+  /// Counts the versions that a move has deleted at the source.
+  void endDeletion(List<PendingVersion> freed) {
+    var old = requireNonNull(move);
+    long freedBytes = freed.stream().mapToLong(PendingVersion::sizeBytes).sum();
+    move =
+        new MoveReport(
+            old.freedVersions() + freed.size(), old.freedBytes() + freedBytes, null, null);
   }
 
   void setPlan(MovePlan plan) {
-    move = new MoveReport(0, 0, plan);
+    move = new MoveReport(0, 0, plan, null);
   }
 
   void countUpdated() {
@@ -415,7 +429,7 @@ final class PassTally {
         checkpoint.issues());
   }
 
-  private PassCounts counts() {
+  PassCounts counts() {
     return new PassCounts(versions, bytes, copied, copiedBytes, updated, deleted, errors, notes);
   }
 

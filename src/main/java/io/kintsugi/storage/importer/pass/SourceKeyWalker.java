@@ -2,12 +2,10 @@ package io.kintsugi.storage.importer.pass;
 
 import static java.util.Objects.requireNonNull;
 
-import io.kintsugi.common.key.Utf8Order;
 import io.kintsugi.common.throttle.TaskLimiter;
 import io.kintsugi.contract.importer.CatalogImportContract;
 import io.kintsugi.contract.importer.CatalogImportContract.GetKeyHistories;
 import io.kintsugi.contract.importer.CatalogImportContract.KeyHistories;
-import io.kintsugi.contract.importer.CatalogImportContract.ListKeys;
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.core.SequentialFutures;
@@ -55,24 +53,12 @@ record SourceKeyWalker(PassContext pass, BucketContext bucket, Visitor visitor) 
 
   /// Visits the keys that the bucket has here, without asking the source for their versions.
   Future<Void> runLocal() {
-    var prefix = pass.row().source().prefix();
-    String[] after = {prefix.isEmpty() ? "" : BucketWalker.keyBefore(prefix)};
-    var bound = prefix.isEmpty() ? null : Utf8Order.prefixUpperBound(prefix);
-    return SequentialFutures.repeat(() ->
-        pass.retry(() ->
-                pass.request(
-                    CatalogImportContract.LIST_KEYS,
-                    new ListKeys(bucket.name(), after[0], bound, PAGE_KEYS)))
-            .compose(page -> {
-              var keys = page.keys();
-              after[0] = keys.isEmpty() ? "" : keys.getLast();
-              return visit(
-                      keys.stream()
-                          .filter(key -> key.startsWith(prefix))
-                          .map(key -> new History(key, List.of(), false))
-                          .toList())
-                  .map(keys.size() == PAGE_KEYS);
-            }));
+    return BucketWalker.forEachLocalPage(
+        pass,
+        bucket.name(),
+        "",
+        null,
+        keys -> visit(keys.stream().map(key -> new History(key, List.of(), false)).toList()));
   }
 
   /// Visits the keys that the operator has named as hidden.

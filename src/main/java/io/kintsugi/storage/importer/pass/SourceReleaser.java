@@ -4,6 +4,8 @@ import io.kintsugi.common.throttle.TaskLimiter;
 import io.kintsugi.contract.importer.CatalogImportContract;
 import io.kintsugi.contract.importer.CatalogImportContract.CheckCopies;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.kintsugi.contract.importer.ImportContract.PendingDeletion;
+import io.kintsugi.contract.importer.ImportContract.PendingVersion;
 import io.kintsugi.contract.metadata.JournalContract;
 import io.kintsugi.contract.metadata.JournalContract.SyncJournal;
 import io.kintsugi.contract.model.object.ImportAttributes;
@@ -35,6 +37,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Deletes the versions of one bucket at the source, in batches, while later ones are being copied.
@@ -43,7 +46,7 @@ import org.jspecify.annotations.Nullable;
 /// original's present state, the journal, and last whether the copy is still here and complete.
 final class SourceReleaser {
   private static final int BATCH_VERSIONS = 500;
-  private static final int CONCURRENT_COMPARISONS = 16;
+  static final int CONCURRENT_COMPARISONS = 16;
   private static final Duration GATHER_DELAY = Duration.ofMillis(500);
 
   /// The versions of a key as the source has listed them, oldest first.
@@ -321,16 +324,21 @@ final class SourceReleaser {
       if (released.isEmpty()) {
         return Future.succeededFuture();
       }
-      pass.requireActive();
-      CrashPoint.IMPORT_RELEASING.hit();
-      // It is not repeated, because the facts may be outdated by then.
-      return bucket
-          .source()
-          .writer()
-          .delete(released.stream().map(Candidate::version).toList())
+      var versions = released.stream().map(Candidate::version).toList();
+      pass.tally().beginDeletion(new PendingDeletion(bucket.name(), toPending(versions.stream())));
+      return pass.saveProgressNow()
+          .compose(_ -> {
+            pass.requireActive();
+            CrashPoint.IMPORT_RELEASING.hit();
+            // It is not repeated, because the facts may be outdated by then.
+            return bucket.source().writer().delete(versions);
+          })
           .map(refusals -> {
             CrashPoint.IMPORT_RELEASED.hit();
             released.forEach(each -> record(each, refusals.get(each.version())));
+            pass.tally()
+                .endDeletion(
+                    toPending(versions.stream().filter(each -> !refusals.containsKey(each))));
             return refusals;
           })
           .mapEmpty();
@@ -346,7 +354,6 @@ final class SourceReleaser {
       }
       candidate.key().deleted().set(candidate.index());
       sourceChanged = true;
-      pass.tally().countFreed(candidate.version());
     }
 
     private void keep(Candidate candidate, Verdict verdict) {
@@ -391,6 +398,12 @@ final class SourceReleaser {
     private void report(Candidate candidate, ImportIssueCode code, String message) {
       bucket.report(code, candidate.version().key(), candidate.version().id(), message);
     }
+  }
+
+  private static List<PendingVersion> toPending(Stream<SourceVersion> versions) {
+    return versions
+        .map(each -> new PendingVersion(each.key(), each.id(), each.sizeBytes()))
+        .toList();
   }
 
   private static KintsugiException replaced() {

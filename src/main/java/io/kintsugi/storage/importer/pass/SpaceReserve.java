@@ -12,6 +12,7 @@ import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.storage.importer.move.CopyDestination;
+import io.kintsugi.storage.importer.move.MovePlanner;
 import io.kintsugi.storage.importer.move.SharedDisks;
 import io.kintsugi.storage.importer.move.SharedDisks.Disk;
 import io.vertx.core.Future;
@@ -37,14 +38,18 @@ final class SpaceReserve {
   private static final Duration MAX_AGE = Duration.ofSeconds(5);
 
   /// MinIO empties its trash every five minutes. This allows for two rounds.
-  private static final Duration TRASH_PATIENCE = Duration.ofMinutes(11);
+  static final Duration TRASH_PATIENCE = Duration.ofMinutes(11);
 
   private static final int CONCURRENT_PROBES = 16;
 
   /// The space for new buckets.
   ///
   /// @param freeBytes with parity and without the reserve; `Long.MAX_VALUE` if there is no limit
-  record PoolSurvey(ErasureLayout layout, long freeBytes, SharedDisks shared) {}
+  record PoolSurvey(ErasureLayout layout, long freeBytes, SharedDisks shared) {
+    long roomBytes() {
+      return Math.min(freeBytes, shared.roomBytes());
+    }
+  }
 
   private final PassContext pass;
   private final MinioSource minio;
@@ -197,6 +202,13 @@ final class SpaceReserve {
                     - disk.costOf(sizeBytes, layout)
                 < reserves * disk.reserveBytes())
         .findFirst();
+  }
+
+  /// Whether the source is MinIO is known only after the settings of a bucket have been read.
+  Future<MovePlanner> createPlanner() {
+    long limit = pass.row().pace().bytesPerSecond();
+    return survey()
+        .map(pool -> new MovePlanner(pool.layout(), pool.shared(), pool.freeBytes(), limit));
   }
 
   Future<PoolSurvey> survey() {

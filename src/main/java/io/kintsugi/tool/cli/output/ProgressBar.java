@@ -16,6 +16,7 @@ public final class ProgressBar {
   private final String label;
   private int lastStep = -1;
   private String lastLine = "";
+  private String lastWait = "";
 
   public ProgressBar(PrintStream out, String label) {
     this(out, label, onTerminal());
@@ -53,6 +54,14 @@ public final class ProgressBar {
     }
     lastStep = step;
     lastLine = line;
+  }
+
+  /// Shows why the work stands still. A new reason gets a line; new figures in it do not.
+  public synchronized void showWait(double fraction, String reason) {
+    var words = reason.replaceAll("[\\d.]", "");
+    lastStep = words.equals(lastWait) ? lastStep : -1;
+    lastWait = words;
+    show(fraction, reason);
   }
 
   public synchronized void end() {

@@ -67,6 +67,19 @@ class MovePlannerTest {
   }
 
   @Test
+  void versionsThatWereCopiedAheadMakeRoomForThoseListedBeforeThem() {
+    var planner =
+        new MovePlanner(new ErasureLayout(2, 2), beside(100 * GB, 15 * GB, 2), 60 * GB, 0);
+    var large = new SourceVersion("k", "v", 25 * GB, "etag", Instant.EPOCH, true);
+    planner.add("archive", large, true, false, false);
+    assertThat(planner.plan().missingBytes()).isPositive();
+
+    planner.add("archive", large, true, true, false);
+
+    assertThat(planner.plan().missingBytes()).isZero();
+  }
+
+  @Test
   void disksAreSharedIfTheyLookAlikeOrTheSourceDoesNotTell() {
     assertThat(beside(100 * GB, 14 * GB, 2).disks()).hasSize(4);
     assertThat(beside(70 * GB, 15 * GB, 2).disks()).hasSize(4);

@@ -12,6 +12,7 @@ import io.kintsugi.contract.importer.ImportContract.HiddenSearch;
 import io.kintsugi.contract.importer.ImportContract.HoldDecision;
 import io.kintsugi.contract.importer.ImportContract.ImportAction;
 import io.kintsugi.contract.importer.ImportContract.ImportIssue;
+import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.ImportContract.ImportPace;
 import io.kintsugi.contract.importer.ImportContract.ImportSource;
 import io.kintsugi.contract.importer.ImportContract.ImportStatus;
@@ -243,7 +244,7 @@ public record ImportResource(RuntimeEnvironment env) {
     var totals = pass.totals();
     var leftOut = pass.leftOutUsers();
     var space = pass.space();
-    var move = requireNonNullElse(pass.move(), new MoveReport(0, 0, null));
+    var move = requireNonNullElse(pass.move(), MoveReport.EMPTY);
     var plan = move.plan();
     var json =
         new JsonObject()
@@ -263,7 +264,7 @@ public record ImportResource(RuntimeEnvironment env) {
             .put("copied_bytes", counts.copiedBytes())
             .put("freed", move.freedVersions())
             .put("freed_bytes", move.freedBytes())
-            .put("plan", plan == null ? null : toJson(plan))
+            .put("plan", plan == null ? null : toJson(plan, pass.issues()))
             .put("updated", counts.updated())
             .put("deleted", counts.deleted())
             .put("held_buckets", requireNonNullElse(pass.heldBuckets(), Map.of()))
@@ -300,7 +301,7 @@ public record ImportResource(RuntimeEnvironment env) {
         "layout", space.layout().toString(), "free_bytes", space.freeBytes(), "buckets", buckets);
   }
 
-  private static JsonObject toJson(MovePlan plan) {
+  private static JsonObject toJson(MovePlan plan, List<ImportIssue> issues) {
     var buckets =
         plan.buckets().stream()
             .map(each ->
@@ -312,7 +313,10 @@ public record ImportResource(RuntimeEnvironment env) {
                     .put("unavailable_seconds", each.unavailableSeconds()))
             .toList();
     return new JsonObject()
-        .put("fits", plan.missingBytes() == 0)
+        .put(
+            "fits",
+            plan.missingBytes() == 0
+                && issues.stream().noneMatch(issue -> issue.code() == ImportIssueCode.NO_SPACE))
         .put("peak_bytes", plan.peakBytes())
         .put("room_bytes", plan.roomBytes())
         .put("reserve_bytes", plan.reserveBytes())

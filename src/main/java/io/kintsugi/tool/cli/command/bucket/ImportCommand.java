@@ -20,6 +20,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -294,11 +296,13 @@ public final class ImportCommand extends Subcommand {
   }
 
   JsonNode control(String id, String action) {
-    // The verification finds this risk, and lists its keys, only after the request has returned.
-    var query =
-        root().acceptedRisks().contains(Risk.WIDER_ACCESS)
-            ? "?accept_risk=" + Risk.WIDER_ACCESS.label()
-            : "";
+    // The passes find these risks only after the request has returned.
+    var accepted =
+        Stream.of(Risk.WIDER_ACCESS, Risk.WRITES_STOP)
+            .filter(root().acceptedRisks()::contains)
+            .map(Risk::label)
+            .collect(Collectors.joining(","));
+    var query = accepted.isEmpty() ? "" : "?accept_risk=" + accepted;
     return api().post(path(id) + "/actions" + query, AdminApiClient.object().put("action", action));
   }
 
@@ -325,9 +329,12 @@ public final class ImportCommand extends Subcommand {
             && task.path("failed_attempts").asInt() < MAX_FAILED_ATTEMPTS) {
       var progress = task.path("progress");
       boolean idle = task.path("state").asText().equals("idle");
-      bar.show(
-          idle ? 1 : progress.path("fraction").asDouble(),
-          task.hasNonNull("reason") ? task.path("reason").asText() : describeProgress(task));
+      double fraction = idle ? 1 : progress.path("fraction").asDouble();
+      if (task.hasNonNull("reason")) {
+        bar.showWait(fraction, task.path("reason").asText());
+      } else {
+        bar.show(fraction, describeProgress(task));
+      }
       TaskPoller.pause();
       task = api().get(path(id));
     }
