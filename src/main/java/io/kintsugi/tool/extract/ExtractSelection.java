@@ -16,8 +16,9 @@ public record ExtractSelection(
         : !committed.isAfter(at) && (deleted == null || deleted.isAfter(at));
   }
 
+  /// @param name may have the suffix of a deleted bucket
   boolean includesBucket(String name) {
-    return bucket == null ? !name.startsWith(".") : bucket.equals(name);
+    return bucket == null ? !name.startsWith(".") : bucket.equals(name.split("~", 2)[0]);
   }
 
   boolean includes(String bucketName, String key) {

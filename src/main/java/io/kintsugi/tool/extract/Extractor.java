@@ -7,7 +7,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Lists and copies the objects on the directories of local origins, without a node or a database.
@@ -113,7 +112,7 @@ public final class Extractor implements AutoCloseable {
           && (state.retainedSince == null || state.retainedSince.isAfter(at))) {
         listener.onWarning(
             "Soft delete does not cover %s in bucket %s, so what was deleted since may be missing."
-                .formatted(at, state.names.lastEntry().getValue()));
+                .formatted(at, state.lastName()));
       }
     }
   }
@@ -125,23 +124,29 @@ public final class Extractor implements AutoCloseable {
           .map(index::bucket)
           .toList();
     }
-    return Stream.concat(index.buckets.values().stream(), index.deletedBuckets.values().stream())
-        .filter(bucket -> bucket.names.values().stream().anyMatch(selection::includesBucket))
+    return index
+        .allBuckets()
+        .filter(bucket ->
+            selection.at() == null
+                ? selection.includesBucket(bucket.lastName())
+                : bucket.names.values().stream().anyMatch(selection::includesBucket))
         .toList();
   }
 
   private void forEachSelected(Consumer<SelectedVersion> action) {
     for (var bucket : selectedBuckets()) {
-      bucket.keys(selection.prefix()).forEach(key -> forEachSelected(bucket, key, action));
+      var label = bucket.label();
+      bucket.keys(selection.prefix()).forEach(key -> forEachSelected(bucket, label, key, action));
     }
   }
 
+  /// At any one time a name belongs to one bucket, so a past state keeps the names that it had.
   private void forEachSelected(
-      StoreIndex.BucketState bucket, String key, Consumer<SelectedVersion> action) {
+      StoreIndex.BucketState bucket, String label, String key, Consumer<SelectedVersion> action) {
     var versions =
         bucket.history(key).versions().filter(v -> bucket.exists(v, selection)).iterator();
     // A bucket that was restored under another name keeps its history.
-    boolean wholeHistory = selection.includesBucket(bucket.names.lastEntry().getValue());
+    boolean wholeHistory = selection.includesBucket(bucket.lastName());
     boolean foundCurrent = false;
     while ((selection.allVersions() || !foundCurrent) && versions.hasNext()) {
       var version = versions.next();
@@ -154,6 +159,7 @@ public final class Extractor implements AutoCloseable {
         boolean isAlsoDirectory = current && bucket.hasDataUnder(key + "/", selection);
         action.accept(
             new SelectedVersion(
+                selection.at() == null ? label : name,
                 name,
                 key,
                 version,

@@ -6,8 +6,12 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /// A version together with its place in the store.
+///
+/// @param bucket the name in paths and in the manifest
+/// @param writtenTo the name to which its data key is bound
 record SelectedVersion(
     String bucket,
+    String writtenTo,
     String key,
     IndexedVersion version,
     @Nullable Instant deleted,

@@ -105,6 +105,10 @@ final class StoreIndex {
     gaps = 0;
   }
 
+  Stream<BucketState> allBuckets() {
+    return Stream.concat(buckets.values().stream(), deletedBuckets.values().stream());
+  }
+
   final class BucketState {
     private final String prefix = "k" + nextNumber++ + "/";
     long createdMillis = Long.MIN_VALUE;
@@ -115,6 +119,19 @@ final class StoreIndex {
 
     /// The name until each deletion, by its sequence number. A live bucket's is under [#NOW].
     final NavigableMap<Long, String> names = new TreeMap<>();
+
+    String lastName() {
+      return names.lastEntry().getValue();
+    }
+
+    /// Returns a name that no other bucket has: its last one, or else `NAME~ID` if it is deleted.
+    String label() {
+      boolean ambiguous =
+          !names.containsKey(NOW)
+              && allBuckets()
+                  .anyMatch(other -> other != this && other.lastName().equals(lastName()));
+      return ambiguous ? lastName() + "~" + names.lastKey() : lastName();
+    }
 
     /// Returns the name under which a version was committed, and to which its data key is bound.
     String nameOf(IndexedVersion version) {

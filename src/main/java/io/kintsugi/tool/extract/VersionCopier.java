@@ -96,7 +96,7 @@ final class VersionCopier implements AutoCloseable {
     }
     try {
       if (object.key().length() > PartialManifest.MAX_KEY_BYTES
-          || object.bucket().length() > PartialManifest.MAX_BUCKET_BYTES) {
+          || object.writtenTo().length() > PartialManifest.MAX_BUCKET_BYTES) {
         throw new NotRestoredException(
             ExtractListener.Reason.PATH_UNAVAILABLE, "its name is too long");
       }
@@ -136,7 +136,7 @@ final class VersionCopier implements AutoCloseable {
 
   private void decode(SelectedVersion object, FileOutput output) {
     try {
-      decoder.decode(object.bucket(), object.key(), object.version(), output);
+      decoder.decode(object.writtenTo(), object.key(), object.version(), output);
     } catch (NotRestoredException e) {
       throw new CompletionException(e);
     }
@@ -162,7 +162,7 @@ final class VersionCopier implements AutoCloseable {
       }
       try (var channel = target.read(names)) {
         var comparison = new ComparingOutput(channel, progress::show);
-        decoder.decode(object.bucket(), object.key(), version, comparison);
+        decoder.decode(object.writtenTo(), object.key(), version, comparison);
         if (comparison.same) {
           return;
         }

@@ -144,12 +144,29 @@ class ExtractorTest {
 
     assertThat(files()).isEqualTo(Map.of("repo/note", "ransom"));
     assertThat(files("--at", before)).isEqualTo(Map.of("repo/config", "good"));
-    assertThat(files("--versions").values()).containsExactlyInAnyOrder("good", "junk", "ransom");
+    var retained = "repo~" + deletedSeq + "/config%~v";
+    assertThat(files("--versions", "--bucket", "repo"))
+        .isEqualTo(
+            Map.of(
+                retained + good.versionId(),
+                "good",
+                retained + junk.versionId(),
+                "junk",
+                "repo/note",
+                "ransom"));
+    assertThat(extract("--versions", "--bucket", "repo").expectExit(0).manifest()).hasSize(3);
     assertThat(extract("--bucket", "repo", "--at", before).result().toString())
         .doesNotContain("does not cover");
 
     store.journal(ChangeKind.BUCKET_REVIVED, new BucketChanges.BucketRevived(deletedSeq, "back"));
     store.share("back", good);
+    assertThat(files("--versions"))
+        .containsOnlyKeys(
+            "back/config",
+            "back/config%~v" + good.versionId(),
+            "back/config%~v" + junk.versionId(),
+            "repo/note");
+    assertThat(files("--versions", "--bucket", "repo")).containsOnlyKeys("repo/note");
     assertThat(files("--bucket", "back", "--at", before)).isEqualTo(Map.of("repo/config", "good"));
     assertThat(files("--bucket", "repo", "--at", before)).isEqualTo(Map.of("repo/config", "good"));
 
