@@ -216,6 +216,8 @@ components:
         priority: {type: string, enum: [Low, Normal, High, Critical, Emergency]}
         mode: {type: string}
         cause: {$ref: "#/components/schemas/HealCause"}
+        other_objects: {type: array, items: {type: string}, description: The first further keys that share the data}
+        unlisted_versions: {type: integer, description: How many more live versions share it}
         attempt: {type: integer, minimum: 1}
         started_at: {type: [string, "null"], format: date-time}
       required:

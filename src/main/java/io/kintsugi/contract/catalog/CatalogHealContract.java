@@ -361,6 +361,9 @@ public final class CatalogHealContract {
   }
 
   /// A heal task; `started` is the start of its latest attempt, if any.
+  ///
+  /// @param otherKeys the first further keys that share the data
+  /// @param unlistedVersions how many more live versions do
   public record HealTaskSummary(
       long taskId,
       HealStatus status,
@@ -368,6 +371,8 @@ public final class CatalogHealContract {
       String bucket,
       String key,
       @Nullable String versionId,
+      List<String> otherKeys,
+      int unlistedVersions,
       Priority priority,
       HealMode mode,
       HealCause cause,

@@ -545,6 +545,8 @@ public final class RestBusStubs {
         "user-uploads",
         "photos/IMG_002.jpg",
         null,
+        List.of(),
+        0,
         Priority.NORMAL,
         HealMode.BACKGROUND,
         HealCause.SCAN,

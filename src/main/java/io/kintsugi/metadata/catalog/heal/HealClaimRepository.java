@@ -161,11 +161,17 @@ public final class HealClaimRepository {
           + " AND l.attempt_id = d.attempt_id WHERE t.task_id = ANY($1::bigint[])"
           + " ORDER BY d.task_id, d.shard_index, d.attempt_id";
 
+  /// Bounds the size of a page, each of whose tasks may be for shared data.
+  private static final int MAX_LISTED_NAMES = 10;
+
   /// Filters by status (`$2`). A failed task is always retried, so it counts as queued.
   private static final String LIST =
       """
       SELECT t.*, bucket_label(b) AS bucket, coalesce(n.key, v.key, u.key) AS key,
-             coalesce(n.version_id, v.version_id) AS version_id
+             coalesce(n.version_id, v.version_id) AS version_id,
+             CASE WHEN n.key IS NULL THEN '{}' ELSE ARRAY(
+               SELECT DISTINCT key FROM data_names(v.version_id, %1$d) WHERE key <> n.key ORDER BY key)
+             END AS other_keys, greatest(v.live_references - %1$d, 0) AS unlisted_versions
         FROM (SELECT *, CASE WHEN state = 'done' AND outcome = 'gone' THEN 'Cancelled'
                              WHEN state = 'done' THEN 'Completed'
                              WHEN owner IS NOT NULL AND lease_until >= now() THEN 'Running'
@@ -174,6 +180,7 @@ public final class HealClaimRepository {
                 FROM heal_task) t
         JOIN segment s ON s.write_id = t.write_id
       """
+              .formatted(MAX_LISTED_NAMES)
           + SegmentSql.JOIN_OWNERS
           + SegmentSql.JOIN_NAME
           + " WHERE ($2::text IS NULL OR t.status = $2)";
@@ -514,6 +521,8 @@ public final class HealClaimRepository {
         row.getString("bucket"),
         row.getString("key"),
         SqlRows.hexOrNull(row, "version_id"),
+        List.of(row.getArrayOfStrings("other_keys")),
+        row.getInteger("unlisted_versions"),
         PriorityCodec.decodePriority(row.getInteger("priority")),
         LabeledEnum.parse(HealMode.class, row.getString("mode")),
         LabeledEnum.parse(HealCause.class, row.getString("cause")),

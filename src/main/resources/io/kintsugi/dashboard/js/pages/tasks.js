@@ -73,7 +73,10 @@ function TaskActions({ task }) {
 }
 
 const HEAL_COLUMNS = [
-  ['Object', (heal) => html`<${ObjectLink} item=${heal} /><${Detail}>${format.withoutCode(heal.reason)}<//>`, 'subject'],
+  ['Object', (heal) => html`<${ObjectLink} item=${heal} />
+    ${heal.other_objects?.map((object) => html`<div><${ObjectLink} item=${{ bucket: heal.bucket, object }} /></div>`)}
+    <${Detail}>${heal.unlisted_versions > 0 && `And ${format.count(heal.unlisted_versions)} more with the same data`}<//>
+    <${Detail}>${format.withoutCode(heal.reason)}<//>`, 'subject'],
   ['Status', (heal) => html`<${Status} value=${heal.status} />`],
   ['Cause', (heal) => format.healCause(heal.cause ?? 'request')],
   ['Priority', (heal) => heal.priority],

@@ -163,6 +163,8 @@ public record HealResource(MessageBus bus) {
         .put("version_id", heal.versionId())
         .put("priority", heal.priority().label())
         .put("mode", heal.mode().toString())
+        .put("other_objects", heal.otherKeys())
+        .put("unlisted_versions", heal.unlistedVersions())
         .put("cause", heal.cause().label())
         .put("attempt", heal.attempt())
         .put("started_at", ResponseEnvelope.timeOrNull(heal.started()));

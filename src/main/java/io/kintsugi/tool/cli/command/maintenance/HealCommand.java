@@ -87,16 +87,28 @@ public final class HealCommand extends Subcommand {
     }
     var table = new TextTable("HEAL", "STATUS", "PRIORITY", "CAUSE", "OBJECT");
     heals.forEach((id, heal) ->
-        table.row(
-            id,
-            heal.path("status").asText(),
-            heal.path("priority").asText("-"),
-            heal.path("cause").asText("request"),
-            heal.path("bucket").asText() + "/" + heal.path("object").asText()));
+        namesOf(heal)
+            .forEach(name ->
+                table.row(
+                    id,
+                    heal.path("status").asText(),
+                    heal.path("priority").asText("-"),
+                    heal.path("cause").asText("request"),
+                    name)));
     // A request keeps its result after the object has been restored, but a task does not.
     var tasks = Stream.of("active", "automatic").flatMap(list -> data.path(list).valueStream());
     boolean lost = tasks.anyMatch(task -> exitCode(task) == CommandContext.EXIT_DATA_LOSS);
     return exitCodeFor(printTable(data, table, "No heals."), lost);
+  }
+
+  private static Stream<String> namesOf(JsonNode heal) {
+    int unlisted = heal.path("unlisted_versions").asInt();
+    var names =
+        Stream.concat(Stream.of(heal.path("object")), heal.path("other_objects").valueStream())
+            .map(key -> heal.path("bucket").asText() + "/" + key.asText());
+    return unlisted == 0
+        ? names
+        : Stream.concat(names, Stream.of("(and " + unlisted + " more with the same data)"));
   }
 
   @Command(description = "Counts the heal tasks by state.")
