@@ -237,7 +237,7 @@ components:
             waiting_bytes: {type: integer}
             wait_code:
               type: [string, "null"]
-              description: "One of too-few-origins, full, budget-exhausted, unknown, healing-off, paused, failing and queued"
+              description: "One of too-few-origins, full, budget-exhausted, unknown, healing-off, paused, blocked, failing and queued"
             wait_reason: {type: [string, "null"]}
           required: [objects, bytes, survives_losses, waiting_objects, waiting_bytes, wait_code, wait_reason]
           additionalProperties: false

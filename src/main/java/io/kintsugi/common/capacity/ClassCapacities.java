@@ -6,6 +6,7 @@ import io.kintsugi.common.capacity.CapacityModel.Estimate;
 import io.kintsugi.common.capacity.PoolCapacity.LayoutCapacity;
 import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.origin.OriginCapacityContract.PoolSpace;
 import io.kintsugi.core.Pure;
@@ -100,9 +101,11 @@ public final class ClassCapacities {
   }
 
   /// Returns the advisor for those of the buckets that [use their own layout][#usesOwnLayout].
-  public LayoutAdvisor advisor(List<Bucket> buckets) {
+  ///
+  /// @param report null if it is unknown, or if room does not matter
+  public LayoutAdvisor advisor(List<Bucket> buckets, @Nullable DurabilityReport report) {
     return new LayoutAdvisor(
-        of(STANDARD), buckets.stream().filter(this::usesOwnLayout).toList(), false);
+        of(STANDARD), buckets.stream().filter(this::usesOwnLayout).toList(), report, false);
   }
 
   /// Returns how much more a bucket can take, in its class and where that overflows.

@@ -1,6 +1,11 @@
 package io.kintsugi.common.capacity;
 
 import io.kintsugi.common.placement.StorageClasses;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
+import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets.Selection;
 import io.kintsugi.contract.catalog.CatalogStorageClassContract;
 import io.kintsugi.contract.catalog.CatalogStorageClassContract.ListStorageClasses;
 import io.kintsugi.contract.origin.OriginCapacityContract;
@@ -18,6 +23,23 @@ public final class ClassCapacitiesLoader {
     var classes = loadClasses(bus);
     return Future.all(space, classes)
         .map(_ -> new ClassCapacities(space.result(), classes.result()));
+  }
+
+  /// Returns an advisor that knows how much of each bucket has moved to other classes.
+  public static Future<LayoutAdvisor> loadAdvisor(MessageBus bus, ClassCapacities pool) {
+    var selection = pool.classes().isEmpty() ? Selection.TOTALS : Selection.STORED;
+    var buckets = bus.request(CatalogContract.LIST_BUCKETS, ListBuckets.of(selection));
+    var shares = loadShares(bus, !pool.classes().isEmpty());
+    return Future.all(buckets, shares)
+        .map(_ -> pool.advisor(buckets.result().buckets(), shares.result()));
+  }
+
+  /// Yields null without classes or while the counters are behind. All data then counts as in the
+  /// class of its bucket.
+  public static Future<DurabilityReport> loadShares(MessageBus bus, boolean hasClasses) {
+    return hasClasses
+        ? bus.request(CatalogContract.GET_DURABILITY, new GetDurability()).otherwiseEmpty()
+        : Future.succeededFuture();
   }
 
   public static Future<StorageClasses> loadClasses(MessageBus bus) {

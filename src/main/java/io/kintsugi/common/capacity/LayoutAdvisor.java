@@ -3,6 +3,9 @@ package io.kintsugi.common.capacity;
 import io.kintsugi.common.placement.PoolTopology;
 import io.kintsugi.common.units.SizeFormat;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.ClassShare;
+import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
+import io.kintsugi.contract.model.bucket.BucketUsage;
 import io.kintsugi.contract.model.bucket.LayoutMode;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.StorageClass;
@@ -30,6 +33,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// A bucket's own layout applies in the storage class STANDARD, so only those origins count. The
 /// data of a bucket with another class neither takes their space nor is endangered by that layout.
+/// Nor does data that has moved to another class count.
 ///
 /// Not thread-safe, because it caches results.
 @Pure
@@ -47,10 +51,26 @@ public final class LayoutAdvisor {
   private final boolean complete;
   private final double storedBytes;
   private final Map<ErasureLayout, List<ErasureLayout>> candidatesByLayout = new HashMap<>();
+  private final Map<String, List<ClassShare>> sharesOfMoved = new HashMap<>();
   private double load;
 
-  /// @param outage whether an origin is known to be missing, even if the pool does not list it
+  /// Takes all data of the buckets to be in their own class.
   public LayoutAdvisor(PoolCapacity wholePool, List<Bucket> allBuckets, boolean outage) {
+    this(wholePool, allBuckets, null, outage);
+  }
+
+  /// @param report tells which class holds the data. With it, the buckets must not be totals.
+  /// @param outage whether an origin is known to be missing, even if the pool does not list it
+  public LayoutAdvisor(
+      PoolCapacity wholePool,
+      List<Bucket> allBuckets,
+      @Nullable DurabilityReport report,
+      boolean outage) {
+    if (report != null) {
+      report.buckets().stream()
+          .filter(bucket -> !bucket.classes().stream().allMatch(LayoutAdvisor::isStandard))
+          .forEach(bucket -> sharesOfMoved.put(bucket.bucket(), bucket.classes()));
+    }
     var space = wholePool.space();
     var origins =
         space.origins().stream()
@@ -60,11 +80,29 @@ public final class LayoutAdvisor {
         origins.size() == space.origins().size()
             ? wholePool
             : new PoolCapacity(new PoolSpace(origins, space.minReplicas()));
-    var buckets = allBuckets.stream().filter(LayoutAdvisor::isStandard).toList();
+    var buckets =
+        allBuckets.stream().filter(LayoutAdvisor::isStandard).map(this::standardPart).toList();
     poolDefault = pool.defaultLayout();
     complete = !outage && pool.members().stream().allMatch(OriginSpace::inService);
     storedBytes = buckets.stream().mapToDouble(LayoutAdvisor::storedBytes).sum();
     load = buckets.stream().mapToDouble(this::presentLoad).sum();
+  }
+
+  /// Returns the bucket with only the data that is in STANDARD or on its way there.
+  public Bucket standardPart(Bucket bucket) {
+    var shares = sharesOfMoved.get(bucket.name());
+    if (shares == null) {
+      return bucket;
+    }
+    long objects = 0;
+    long bytes = bucket.usage().partBytes();
+    for (var share : shares) {
+      if (isStandard(share)) {
+        objects += share.objects() + share.waitingObjects();
+        bytes += share.bytes() + share.waitingBytes();
+      }
+    }
+    return bucket.withUsage(new BucketUsage(objects, bytes, bucket.usage().partBytes(), 0, 0, 0));
   }
 
   /// Returns the best layout that survives more losses than the bucket's, whether or not there is
@@ -89,7 +127,8 @@ public final class LayoutAdvisor {
         .orElse(null);
   }
 
-  private Stream<ErasureLayout> listNext(Bucket bucket) {
+  private Stream<ErasureLayout> listNext(Bucket whole) {
+    var bucket = standardPart(whole);
     return candidates(bucket).stream()
         .filter(layout -> isSafer(bucket.layout(), layout) || isWorthRewriting(bucket, layout))
         .filter(layout -> hasRoom(bucket, layout));
@@ -101,12 +140,13 @@ public final class LayoutAdvisor {
     return pool.topology().limitsTolerance()
         && current.m() > 0
         && pool.countSlots(0) >= current.shards()
-        && PoolCapacity.dataBytes(bucket) > 0
+        && PoolCapacity.dataBytes(standardPart(bucket)) > 0
         && overhead(layout) > overhead(current);
   }
 
   /// Says what a change that [needs consent][#needsConsent] gains and costs.
-  public String describePlan(Bucket bucket, ErasureLayout layout) {
+  public String describePlan(Bucket whole, ErasureLayout layout) {
+    var bucket = standardPart(whole);
     return "%s Its data would take about %s instead of %s."
         .formatted(
             describeGain(bucket, layout),
@@ -124,12 +164,16 @@ public final class LayoutAdvisor {
   /// Counts the space that the bucket will need against the room for other buckets.
   public void assume(Bucket bucket, ErasureLayout layout) {
     if (isStandard(bucket)) {
-      load = loadWith(bucket, layout);
+      load = loadWith(standardPart(bucket), layout);
     }
   }
 
   private static boolean isStandard(Bucket bucket) {
     return bucket.storageClass().equals(StorageClass.STANDARD);
+  }
+
+  private static boolean isStandard(ClassShare share) {
+    return share.storageClass().equals(StorageClass.STANDARD);
   }
 
   /// Tells the operator why the bucket is less protected than it could be, and what to do. Returns

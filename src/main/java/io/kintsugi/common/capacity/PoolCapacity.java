@@ -127,7 +127,8 @@ public final class PoolCapacity {
     var usage = bucket.usage();
     boolean small =
         usage.storedVersions() > 0
-            && usage.countedBytes() / usage.storedVersions() <= ErasureGeometry.SMALL_SEGMENT_BYTES;
+            && (usage.bytes() + usage.retainedBytes()) / usage.storedVersions()
+                <= ErasureGeometry.SMALL_SEGMENT_BYTES;
     return BucketLayout.of(bucket, small ? new ErasureLayout(1, layout.m()) : layout);
   }
 

@@ -10,6 +10,9 @@ import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.model.task.RunState;
+import io.kintsugi.contract.model.task.TaskKind;
+import io.kintsugi.contract.model.task.TaskState;
+import io.kintsugi.contract.model.task.TaskSummary;
 import io.kintsugi.contract.origin.OriginCapacityContract.PoolSpace;
 import io.kintsugi.core.Pure;
 import java.util.Comparator;
@@ -36,13 +39,15 @@ public record StorageClassStatus(
   /// @param survivesLosses of the weakest object, or of a new one if there is none; -1 if one is
   ///   unreadable
   /// @param waitReason null if nothing waits
+  /// @param waitText the reason in words, with its cause if the planner knows that
   public record Contents(
       long objects,
       long bytes,
       int survivesLosses,
       long waitingObjects,
       long waitingBytes,
-      @Nullable WaitReason waitReason) {}
+      @Nullable WaitReason waitReason,
+      @Nullable String waitText) {}
 
   /// Why data has not reached its class yet. The first that applies is reported.
   public enum WaitReason implements LabeledEnum {
@@ -52,6 +57,8 @@ public record StorageClassStatus(
     UNKNOWN("the heal settings are unknown"),
     HEALING_OFF("healing is stopped or off"),
     PAUSED("restripes are paused"),
+    BLOCKED("the class cannot take the data"),
+    FAILING("restripes are failing"),
     QUEUED("queued for the background");
 
     private final String text;
@@ -66,25 +73,27 @@ public record StorageClassStatus(
 
     /// Returns whether the class itself cannot take the data.
     public boolean isBlocked() {
-      return this == TOO_FEW_ORIGINS || this == FULL || this == BUDGET_EXHAUSTED;
+      return this == TOO_FEW_ORIGINS || this == FULL || this == BUDGET_EXHAUSTED || this == BLOCKED;
     }
   }
 
   /// Returns an empty list for a store without classes.
   ///
   /// @param buckets at least one of each class and layout
+  /// @param tasks any tasks, among them the planner's for the classes whose moves do not proceed
   public static List<StorageClassStatus> listAll(
       ClassCapacities pool,
       List<Bucket> buckets,
       @Nullable DurabilityReport report,
-      @Nullable Policies policies) {
+      @Nullable Policies policies,
+      List<TaskSummary> tasks) {
     if (pool.classes().isEmpty()) {
       return List.of();
     }
     var rooms = pool.roomsOfAllClasses(buckets);
     return pool.names(buckets).stream()
         .map(name -> rooms.stream().filter(room -> room.storageClass().equals(name)).findFirst())
-        .map(room -> of(pool, room.orElseThrow(), report, policies))
+        .map(room -> of(pool, room.orElseThrow(), report, policies, tasks))
         .toList();
   }
 
@@ -92,8 +101,11 @@ public record StorageClassStatus(
       ClassCapacities pool,
       WriteRoom writes,
       @Nullable DurabilityReport report,
-      @Nullable Policies policies) {
+      @Nullable Policies policies,
+      List<TaskSummary> tasks) {
     var name = writes.storageClass();
+    var taskId = TaskKind.RESTRIPE.taskId(name);
+    var task = tasks.stream().filter(each -> each.id().equals(taskId)).findFirst().orElse(null);
     var capacity = pool.of(name);
     var defined = pool.classes().find(name);
     var room = capacity.capacityOf(writes.capacity().layout(), writes.capacity().storedBytes());
@@ -104,14 +116,15 @@ public record StorageClassStatus(
         room,
         report == null
             ? null
-            : sum(report.sharesOf(name), capacity, room.layout().layout(), policies));
+            : sum(report.sharesOf(name), capacity, room.layout().layout(), policies, task));
   }
 
   private static Contents sum(
       List<ClassShare> shares,
       PoolCapacity capacity,
       ErasureLayout layout,
-      @Nullable Policies policies) {
+      @Nullable Policies policies,
+      @Nullable TaskSummary task) {
     int forNewData =
         Math.clamp(
             capacity.countSlots(0) - layout.k(),
@@ -124,6 +137,20 @@ public record StorageClassStatus(
                     .filter(origin -> !origin.state().budgetExhausted())
                     .toList(),
                 capacity.space().minReplicas()));
+    var reason =
+        shares.stream()
+            .filter(share -> share.waitingObjects() > 0)
+            .map(share -> explain(share, capacity, withinBudget, policies))
+            .min(Comparator.naturalOrder())
+            .orElse(null);
+    var text = reason == null ? null : reason.text();
+    // The planner is stricter: it keeps room for repairs, and avoids origins that have just
+    // returned.
+    if (task != null && (reason == WaitReason.QUEUED || reason == WaitReason.UNKNOWN)) {
+      boolean failing = task.state() == TaskState.FAILING;
+      reason = failing ? WaitReason.FAILING : WaitReason.BLOCKED;
+      text = failing ? reason.text() + ": " + task.reason() : task.reason();
+    }
     return new Contents(
         shares.stream().mapToLong(ClassShare::objects).sum(),
         shares.stream().mapToLong(ClassShare::bytes).sum(),
@@ -134,11 +161,8 @@ public record StorageClassStatus(
             .orElse(forNewData),
         shares.stream().mapToLong(ClassShare::waitingObjects).sum(),
         shares.stream().mapToLong(ClassShare::waitingBytes).sum(),
-        shares.stream()
-            .filter(share -> share.waitingObjects() > 0)
-            .map(share -> explain(share, capacity, withinBudget, policies))
-            .min(Comparator.naturalOrder())
-            .orElse(null));
+        reason,
+        text);
   }
 
   /// A move writes the full layout, so it stops before clients' writes do.

@@ -124,7 +124,11 @@ public final class SafetyAssessment {
           addOriginsWithoutClass(pool.capacity());
           addClasses(
               StorageClassStatus.listAll(
-                  pool.capacity(), pool.buckets(), inputs.buckets(), health.policies()));
+                  pool.capacity(),
+                  pool.buckets(),
+                  inputs.buckets(),
+                  health.policies(),
+                  Objects.requireNonNullElse(inputs.tasks(), List.of())));
         });
     judge(Source.REPLICATION, inputs.replication(), this::addReplication);
     var channels = inputs.channels();
@@ -310,7 +314,7 @@ public final class SafetyAssessment {
             used);
       }
     });
-    var advisor = pool.advisor(buckets);
+    var advisor = pool.advisor(buckets, null);
     var weak =
         buckets.stream()
             .filter(bucket -> pool.usesOwnLayout(bucket) && advisor.findSafer(bucket) != null)

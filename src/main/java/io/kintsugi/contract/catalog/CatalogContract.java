@@ -178,6 +178,27 @@ public final class CatalogContract {
           newClass);
     }
 
+    public Bucket withUsage(BucketUsage newUsage) {
+      return new Bucket(
+          name,
+          layout,
+          bucketClass,
+          strategy,
+          onShortage,
+          warning,
+          created,
+          version,
+          versioning,
+          quota,
+          newUsage,
+          remoteWrites,
+          layoutMode,
+          ownerQuota,
+          softDelete,
+          deletion,
+          storageClass);
+    }
+
     public long softDeleteSeconds() {
       return softDelete == null ? 0 : softDelete.seconds();
     }

@@ -462,11 +462,11 @@ final class ConditionCollector {
         sink.accept(ConditionGauge.POOL_USED_RATIO, labels, room.usedRatio());
       }
     }
-    var advisor = pool.advisor(buckets);
+    var advisor = pool.advisor(buckets, null);
     long underprotected =
         buckets.stream().filter(pool::usesOwnLayout).filter(advisor::needsAttention).count();
     sink.accept(ConditionGauge.BUCKETS_UNDERPROTECTED, Map.of(), (double) underprotected);
-    StorageClassStatus.listAll(pool, buckets, collector.durability(), null)
+    StorageClassStatus.listAll(pool, buckets, collector.durability(), null, jobs.parts())
         .forEach(status -> collectClass(status, sink));
   }
 

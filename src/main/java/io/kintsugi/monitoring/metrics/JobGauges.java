@@ -42,6 +42,10 @@ final class JobGauges {
     updatedNanos = nowNanos;
   }
 
+  List<TaskSummary> parts() {
+    return reports.stream().flatMap(report -> report.parts().stream()).toList();
+  }
+
   /// Nodes and origins that do not respond have their own alerts.
   private static boolean isMissing(TaskSummary job) {
     var scope = job.kind().scope();

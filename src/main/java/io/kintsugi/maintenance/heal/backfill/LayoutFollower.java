@@ -1,5 +1,6 @@
 package io.kintsugi.maintenance.heal.backfill;
 
+import io.kintsugi.common.capacity.ClassCapacitiesLoader;
 import io.kintsugi.common.capacity.LayoutAdvisor;
 import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.contract.catalog.CatalogContract;
@@ -11,8 +12,10 @@ import io.kintsugi.contract.catalog.LayoutContract;
 import io.kintsugi.contract.catalog.LayoutContract.ChangeLayout;
 import io.kintsugi.contract.model.bucket.LayoutMode;
 import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.model.shard.StorageClass;
 import io.kintsugi.contract.origin.OriginCapacityContract;
 import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
+import io.kintsugi.contract.origin.OriginCapacityContract.PoolSpace;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.KintsugiException;
@@ -97,10 +100,12 @@ final class LayoutFollower {
     }
     var space = env.bus().request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
     var list = env.bus().request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.STORED));
-    Future.all(space, list)
+    var shares = space.compose(now -> ClassCapacitiesLoader.loadShares(env.bus(), hasClasses(now)));
+    Future.all(space, list, shares)
         .compose(_ -> {
           var buckets = list.result().buckets();
-          var advisor = new LayoutAdvisor(new PoolCapacity(space.result()), buckets, outage);
+          var advisor =
+              new LayoutAdvisor(new PoolCapacity(space.result()), buckets, shares.result(), outage);
           warnedBuckets.retainAll(buckets.stream().map(Bucket::name).collect(Collectors.toSet()));
           return SequentialFutures.forEach(
               buckets, bucket -> follow(bucket, advisor, scheduled, settled));
@@ -108,6 +113,11 @@ final class LayoutFollower {
         .onFailure(cause ->
             LOG.info("Failed to check layouts error={}", KintsugiException.from(cause).text()))
         .onComplete(_ -> env.after(SETTLE_TIME, () -> check(scheduled, true)));
+  }
+
+  private static boolean hasClasses(PoolSpace space) {
+    return space.states().stream()
+        .anyMatch(origin -> !origin.storageClass().equals(StorageClass.STANDARD));
   }
 
   private Future<Void> follow(

@@ -6,6 +6,7 @@ import static java.util.Objects.requireNonNullElse;
 import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.common.capacity.ClassCapacities;
 import io.kintsugi.common.capacity.ClassCapacitiesLoader;
+import io.kintsugi.common.capacity.LayoutAdvisor;
 import io.kintsugi.common.health.SharedDevice;
 import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.common.units.DurationFormat;
@@ -229,12 +230,12 @@ public record BucketResource(RuntimeEnvironment env) {
       return Future.succeededFuture(change);
     }
     var space = ClassCapacitiesLoader.load(env.bus());
-    var totals = env.bus().request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.TOTALS));
+    var advice = space.compose(pool -> ClassCapacitiesLoader.loadAdvisor(env.bus(), pool));
     var bucket = env.bus().request(CatalogContract.GET_BUCKET, new GetBucket(change.name()));
-    return Future.all(space, totals, bucket)
+    return Future.all(advice, bucket)
         .map(_ -> {
           var pool = space.result().of(StorageClass.STANDARD);
-          var advisor = space.result().advisor(totals.result().buckets());
+          var advisor = advice.result();
           var layout =
               Boolean.TRUE.equals(change.confirmLowerProtection())
                   ? pool.defaultLayout()
@@ -388,8 +389,8 @@ public record BucketResource(RuntimeEnvironment env) {
     var space = ClassCapacitiesLoader.load(bus);
     var own =
         bus.request(CatalogContract.LIST_BUCKETS, new ListBuckets(Selection.ALL, names, null));
-    var totals = bus.request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.TOTALS));
-    var outlook = Future.all(space, own, totals);
+    var advisor = space.compose(pool -> ClassCapacitiesLoader.loadAdvisor(bus, pool));
+    var outlook = Future.all(own, advisor);
     var sampled =
         bus.request(
             CatalogContract.SAMPLE_VERIFICATION, new SampleVerification(all ? null : names));
@@ -404,7 +405,7 @@ public record BucketResource(RuntimeEnvironment env) {
             env.compute(() -> {
               var json = reports.stream().map(one -> toJson(one, samples.result())).toList();
               if (outlook.succeeded()) {
-                addOutlook(json, space.result(), own.result(), totals.result());
+                addOutlook(json, space.result(), own.result(), advisor.result());
               }
               return json;
             }));
@@ -412,8 +413,7 @@ public record BucketResource(RuntimeEnvironment env) {
 
   /// Adds the room that each bucket has, and a warning if the pool could protect it better.
   private static void addOutlook(
-      List<JsonObject> reports, ClassCapacities pool, BucketList own, BucketList totals) {
-    var advisor = pool.advisor(totals.buckets());
+      List<JsonObject> reports, ClassCapacities pool, BucketList own, LayoutAdvisor advisor) {
     var byName = own.buckets().stream().collect(Collectors.toMap(Bucket::name, bucket -> bucket));
     for (var report : reports) {
       var bucket = byName.get(report.getString("bucket"));

@@ -5,6 +5,7 @@ import io.kintsugi.common.capacity.ClassCapacities;
 import io.kintsugi.common.capacity.ClassCapacities.WriteRoom;
 import io.kintsugi.common.capacity.ClassCapacitiesLoader;
 import io.kintsugi.common.capacity.DurationEstimatorLoader;
+import io.kintsugi.common.capacity.LayoutAdvisor;
 import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.catalog.CatalogContract;
@@ -80,15 +81,15 @@ public record CapacityResource(MessageBus bus) {
     var query = request.query(CapacityResource::readLayoutQuery);
     var name = query.bucket();
     var pool = ClassCapacitiesLoader.load(bus);
-    var all = bus.request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.TOTALS));
+    var advisor = pool.compose(classes -> ClassCapacitiesLoader.loadAdvisor(bus, classes));
     var named =
         name == null
             ? Future.<Bucket>succeededFuture()
             : bus.request(CatalogContract.GET_BUCKET, new GetBucket(name));
-    return Future.all(pool, all, named)
+    return Future.all(advisor, named)
         .map(_ ->
             RestResponse.data(
-                compare(pool.result(), all.result().buckets(), named.result(), query.layout())));
+                compare(pool.result(), advisor.result(), named.result(), query.layout())));
   }
 
   private static LayoutQuery readLayoutQuery(JsonFieldReader query) {
@@ -100,12 +101,13 @@ public record CapacityResource(MessageBus bus) {
 
   private static JsonObject compare(
       ClassCapacities classes,
-      List<Bucket> all,
-      @Nullable Bucket bucket,
+      LayoutAdvisor advisor,
+      @Nullable Bucket named,
       @Nullable ErasureLayout other) {
+    var bucket = named == null ? null : advisor.standardPart(named);
     var pool = classes.of(StorageClass.STANDARD);
     var present = bucket == null ? pool.defaultLayout() : bucket.layout();
-    var next = bucket == null ? null : classes.advisor(all).findNext(bucket);
+    var next = bucket == null ? null : advisor.findNext(bucket);
     var automatic = next == null ? present : next;
     var required =
         List.of(pool.defaultLayout(), present, automatic, other == null ? present : other);

@@ -2,6 +2,7 @@ package io.kintsugi.gateway.rest.resource.bucket;
 
 import io.kintsugi.common.capacity.ClassCapacities;
 import io.kintsugi.common.capacity.StorageClassStatus;
+import io.kintsugi.common.capacity.StorageClassStatus.WaitReason;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
@@ -9,12 +10,17 @@ import io.kintsugi.contract.catalog.CatalogRepairHistoryContract;
 import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.CauseBacklog;
 import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.GetHealBacklog;
 import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.HealBacklog;
+import io.kintsugi.contract.maintenance.JobContract;
+import io.kintsugi.contract.maintenance.JobContract.GetJob;
+import io.kintsugi.contract.maintenance.JobContract.JobReport;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.GetPolicies;
 import io.kintsugi.contract.metrics.MetricsContract;
 import io.kintsugi.contract.metrics.MetricsContract.GetPoolForecast;
 import io.kintsugi.contract.metrics.MetricsContract.PoolForecast;
 import io.kintsugi.contract.model.heal.HealCause;
+import io.kintsugi.contract.model.task.TaskKind;
+import io.kintsugi.contract.model.task.TaskState;
 import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
@@ -35,15 +41,28 @@ record StorageClassReport(MessageBus bus) {
         bus.request(MetricsContract.GET_POOL_FORECAST, new GetPoolForecast(), TIMEOUT_MILLIS)
             .map(PoolForecast::secondsByLayout)
             .otherwise(Map.of());
+    var tasks =
+        bus.request(JobContract.of(TaskKind.BACKFILL, null), new GetJob())
+            .map(JobReport::parts)
+            .otherwise(List.of());
+    // The planner follows only transitions, and not the restripes that changed origins cause.
     var failure =
-        bus.request(
-                CatalogRepairHistoryContract.GET_HEAL_BACKLOG, new GetHealBacklog(), TIMEOUT_MILLIS)
-            .map(StorageClassReport::findRestripeFailure)
+        tasks
+            .compose(known ->
+                known.stream().anyMatch(task -> task.state() == TaskState.FAILING)
+                    ? Future.succeededFuture(Optional.<String>empty())
+                    : bus.request(
+                            CatalogRepairHistoryContract.GET_HEAL_BACKLOG,
+                            new GetHealBacklog(),
+                            TIMEOUT_MILLIS)
+                        .map(StorageClassReport::findRestripeFailure))
             .otherwise(Optional.empty());
     return Future.join(report, policies, forecast, failure)
         .otherwiseEmpty()
         .map(_ ->
-            StorageClassStatus.listAll(pool, buckets, report.result(), policies.result()).stream()
+            StorageClassStatus.listAll(
+                    pool, buckets, report.result(), policies.result(), tasks.result())
+                .stream()
                 .map(status -> toJson(status, forecast.result(), failure.result()))
                 .toList());
   }
@@ -86,10 +105,10 @@ record StorageClassReport(MessageBus bus) {
             .put("waiting_objects", contents.waitingObjects())
             .put("waiting_bytes", contents.waitingBytes())
             .put("wait_code", reason == null ? null : reason.label())
-            .put("wait_reason", reason == null ? null : reason.text());
-    if (reason == StorageClassStatus.WaitReason.QUEUED && failure.isPresent()) {
-      json.put("wait_code", "failing")
-          .put("wait_reason", "restripes are failing: " + failure.get());
+            .put("wait_reason", contents.waitText());
+    if (reason == WaitReason.QUEUED && failure.isPresent()) {
+      json.put("wait_code", WaitReason.FAILING.label())
+          .put("wait_reason", WaitReason.FAILING.text() + ": " + failure.get());
     }
     return json;
   }

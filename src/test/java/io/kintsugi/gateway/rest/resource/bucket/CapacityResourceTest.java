@@ -18,10 +18,15 @@ import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.HealBacklog;
 import io.kintsugi.contract.catalog.CatalogStorageClassContract;
 import io.kintsugi.contract.catalog.CatalogStorageClassContract.StorageClassList;
 import io.kintsugi.contract.catalog.LayoutContract;
+import io.kintsugi.contract.maintenance.JobContract;
+import io.kintsugi.contract.maintenance.JobContract.JobReport;
 import io.kintsugi.contract.metrics.MetricsContract;
 import io.kintsugi.contract.metrics.MetricsContract.PoolForecast;
 import io.kintsugi.contract.model.bucket.LayoutMode;
 import io.kintsugi.contract.model.heal.HealCause;
+import io.kintsugi.contract.model.task.TaskKind;
+import io.kintsugi.contract.model.task.TaskState;
+import io.kintsugi.contract.model.task.TaskSummary;
 import io.kintsugi.contract.origin.OriginCapacityContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -151,6 +156,44 @@ class CapacityResourceTest extends RestFixture {
     var standard =
         checkedGet("/api/v1/pool/capacity").getJsonArray("storage_classes").getJsonObject(0);
     assertThat(standard.getJsonObject("contents").getString("wait_reason")).isEqualTo(reason);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "STANDARD, WAITING, blocked, h1 has only just returned",
+    "STANDARD, FAILING, failing, 'restripes are failing: h1 has only just returned'",
+    "fast,     FAILING, queued,  queued for the background"
+  })
+  void classHasTheReasonThatThePlannerGivesForIt(
+      String name, TaskState state, String code, String reason) {
+    givenClasses(false);
+    var task = TaskSummary.of(TaskKind.RESTRIPE, name, state, "h1 has only just returned");
+    var sweep = TaskSummary.of(TaskKind.BACKFILL, null, TaskState.IDLE, null);
+    var job = JobContract.of(TaskKind.BACKFILL, null);
+    stubs.stub(job, _ -> new JobReport(sweep, List.of()));
+    stubs.respondWith(job, new JobReport(sweep, List.of(task)));
+    stubs.respondWith(
+        CatalogRepairHistoryContract.GET_HEAL_BACKLOG,
+        new HealBacklog(List.of(new CauseBacklog(HealCause.RESTRIPE, 3, 0, 0, "of any class"))));
+
+    var standard =
+        checkedGet("/api/v1/pool/capacity").getJsonArray("storage_classes").getJsonObject(0);
+    assertThat(standard.getJsonObject("contents").getMap())
+        .containsEntry("wait_code", code)
+        .containsEntry("wait_reason", reason);
+  }
+
+  @Test
+  void layoutsAreComparedForTheDataThatHasNotMovedToAnotherClass() {
+    givenClasses(false);
+    var bucket = bucket("user-uploads", "1+0", LayoutMode.AUTO, 100_000);
+    stubs.respondWith(CatalogContract.GET_BUCKET, bucket);
+    stubs.respondWith(CatalogContract.LIST_BUCKETS, new BucketList(List.of(bucket), Map.of()));
+
+    var automatic =
+        client.get("/api/v1/pool/layouts?bucket=user-uploads").data().getJsonObject("automatic");
+
+    assertThat(automatic.getMap()).containsEntry("m", 2).containsEntry("holds_bucket", true);
   }
 
   @Test
