@@ -364,7 +364,7 @@ components:
               description: Whether the replica's soft delete covers the time. Null until the copying begins
             counts:
               type: object
-              description: Objects that are restored, removed, unchanged, newer, skipped and failed. acl_reduced counts those without their public or withdrawn ACL entries, hidden those behind a delete marker, and left_objects and left_versions what stays deleted of a deleted bucket
+              description: Objects that are restored, removed, unchanged, newer, skipped and failed. acl_reduced counts those without their public or withdrawn ACL entries, hidden those behind a delete marker, unreadable the versions with too few intact shards on the replica, and left_objects and left_versions what stays deleted of a deleted bucket
               additionalProperties: {type: integer}
             issues:
               type: array

@@ -247,7 +247,10 @@ components:
         keys: {type: array, items: {type: string}}
         dry_run: {type: boolean}
         remove_newer: {type: boolean}
-        state: {type: string, enum: [running, done, failed, cancelled]}
+        state:
+          type: string
+          enum: [running, done, incomplete, failed, cancelled]
+          description: A restore that has met unreadable versions ends as incomplete
         error: {type: [string, "null"]}
         started: {type: string, format: date-time, description: A restore to this time with remove_newer undoes it}
         finished: {type: [string, "null"], format: date-time}
@@ -260,12 +263,14 @@ components:
             removed: {type: integer}
             newer: {type: integer, description: Created later and kept}
             unchanged: {type: integer}
-            skipped: {type: integer, description: "Written or deleted by a client since the start, or the earlier version is unreadable"}
+            skipped: {type: integer, description: Written or deleted by a client since the start}
+            unreadable: {type: integer, description: "Versions with too few intact shards. They replace no object, but get a free name back"}
             acl_reduced: {type: integer, description: Restored without public or withdrawn ACL entries}
             old_versions: {type: integer, description: Noncurrent versions that return with a deleted bucket}
             hidden: {type: integer, description: Keys that return with a deleted bucket behind a delete marker}
           required: [returned, changed, removed, newer, unchanged, skipped]
           additionalProperties: false
+        unreadable_keys: {type: array, items: {type: string}, description: The first 100 keys with an unreadable version}
         left_behind:
           type: object
           description: >-

@@ -53,6 +53,7 @@ public final class ReplicaRestoreContract {
       List.of(
           BucketRestoreContract.ACL_REDUCED,
           BucketRestoreContract.HIDDEN,
+          BucketRestoreContract.RestoreEffect.UNREADABLE.label(),
           BucketRestoreContract.LEFT_OBJECTS,
           BucketRestoreContract.LEFT_VERSIONS);
 

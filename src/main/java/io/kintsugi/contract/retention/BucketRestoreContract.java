@@ -63,7 +63,10 @@ public final class BucketRestoreContract {
     NEWER,
     UNCHANGED,
     /// Written or deleted by a client since the restore began.
-    SKIPPED;
+    SKIPPED,
+    /// The version has too few intact shards. It replaces no object, but gets a free name back,
+    /// since its disks can return. The old versions of a deleted bucket count too.
+    UNREADABLE;
 
     public boolean writes() {
       return this == RETURNED || this == CHANGED || this == REMOVED;
@@ -172,6 +175,7 @@ public final class BucketRestoreContract {
   ///
   /// @param counts keys by the label of their [RestoreEffect], and the other counts. What is left
   ///   behind is counted by dry runs with a time, and by restores of deleted buckets
+  /// @param unreadableKeys the first of those that are counted as [RestoreEffect#UNREADABLE]
   /// @param complete whether soft delete covers the time
   /// @param closes whether it brings back a deleted bucket for administrators only
   /// @param exposes whether it brings data into a live bucket whose access has been widened since
@@ -180,6 +184,7 @@ public final class BucketRestoreContract {
       RestoreScope scope,
       RestoreState state,
       Map<String, Long> counts,
+      List<String> unreadableKeys,
       boolean complete,
       boolean hasExpiry,
       boolean closes,

@@ -9,7 +9,7 @@ const TOAST_MILLIS = 6_000;
 const TONES = {
   success: ['healthy', 'completed', 'resolved', 'verified', 'drained', 'enabled', 'active', 'up', 'passed', 'ok'],
   info: ['running', 'scanning', 'healing', 'started', 'info', 'draining', 'returning'],
-  warning: ['degraded', 'warning', 'paused', 'blocked', 'high', 'full', 'read-only', 'safe-mode', 'stale', 'unreachable', 'retention-conflict', 'cannot-flush'],
+  warning: ['degraded', 'warning', 'paused', 'blocked', 'incomplete', 'high', 'full', 'read-only', 'safe-mode', 'stale', 'unreachable', 'retention-conflict', 'cannot-flush'],
   danger: ['unhealthy', 'critical', 'failed', 'unrecoverable', 'missing', 'corrupt', 'out', 'lost', 'hung', 'misconfigured', 'credential-refused', 'down', 'failing', 'stalled', 'device-failing', 'problem'],
 };
 

@@ -94,6 +94,9 @@ class SharedDataDamageIT {
     assertThat(scan.at("/progress/objects_scanned").asInt()).isEqualTo(2);
     assertThat(scan.at("/progress/issues_detected").asInt()).isEqualTo(2);
     assertThatNames(scanPrefix(node, "other/")).containsExactly("other/c");
+    var task = rest.get("/admin/heal").at("/automatic/0");
+    assertThat(task.path("object").asText()).isEqualTo("new/b");
+    assertThat(task.path("other_objects")).map(JsonNode::asText).containsExactly("other/c");
     eventually(() ->
         assertThat(rest.get("/status/health").path("safety").toString()).contains("2 objects"));
   }
@@ -134,7 +137,8 @@ class SharedDataDamageIT {
     softly.assertAll();
     rest.post(path + "/restores", "{\"to\":\"%s\"}".formatted(before));
     eventually(() ->
-        assertThat(rest.get(path + "/restores").at("/restores/0/counts/skipped").asInt()).isOne());
+        assertThat(rest.get(path + "/restores").toString())
+            .contains("incomplete", "\"unreadable\":1", "\"unreadable_keys\":[\"other/c\"]"));
     var move =
         rest.post(
             path + "/moves", "{\"source\":\"new/b\",\"target\":\"other/c\",\"overwrite\":true}");

@@ -8,8 +8,11 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogRetainedContract;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ClientCopy;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.MakeUndoable;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.PurgeRetained;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
 import io.kintsugi.contract.catalog.PrefixUsageContract;
 import io.kintsugi.contract.catalog.PrefixUsageContract.MeasurePrefixes;
 import io.kintsugi.contract.catalog.PrefixUsageContract.PrefixUsage;
@@ -403,21 +406,109 @@ class BucketRestoreIT {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"soft-limited", "versioned-limited", "soft-versioned-limited"})
+  @ValueSource(
+      strings = {
+        "soft-limited",
+        "versioned-limited",
+        "soft-versioned-limited",
+        "versioned-later",
+        "versioned-suspended-later"
+      })
   void restoredObjectsCountOnceForTheQuota(String kind) {
     create(kind);
-    catalog.sql(
-        "UPDATE bucket SET quota_objects = 6, quota_bytes = 600 WHERE name = '" + kind + "'");
+    var limit = "UPDATE bucket SET quota_objects = 6, quota_bytes = 600 WHERE name = '%s'";
+    catalog.sql(limit.formatted(kind.endsWith("later") ? "" : kind));
     put("1", "2", "3", "4", "5");
     var good = now();
+    if (kind.contains("suspended")) {
+      setVersioning("Suspended");
+    }
     for (int round = 0; round < 2; round++) {
       delete("1", "2", "3", "4", "5");
       run(to(good));
       var usage = catalog.call(CatalogContract.GET_BUCKET, new GetBucket(bucket)).usage();
       assertThat(List.of(usage.countedObjects(), usage.countedBytes())).containsExactly(5L, 500L);
     }
+    catalog.sql(limit.formatted(kind));
     put("6");
     assertThat(countMiscounted()).isZero();
+  }
+
+  @Test
+  void unreadableVersionsAreCountedAndNamedAlsoByTheDryRun() {
+    create("soft-versioned-lost");
+    put("deleted", "overwritten");
+    catalog.sql(
+        """
+        INSERT INTO heal_task (write_id, cause, priority, mode, redundancy, unrecoverable)
+        SELECT version_id, 'scan', 0, 'Background', -1, true FROM version
+         WHERE bucket_id = find_bucket('soft-versioned-lost', NULL)
+        """);
+    put("intact");
+    var good = now();
+    put("intact", "overwritten");
+    delete("deleted");
+
+    for (boolean dryRun : List.of(true, false)) {
+      var restore = run(new RestoreScope(good, List.of(), List.of(), null, false, dryRun));
+      assertThat(counts(restore)).isEqualTo("{changed=1, unreadable=2}");
+      assertThat(restore.unreadableKeys()).containsExactly("deleted", "overwritten");
+    }
+    var usage = catalog.call(CatalogContract.GET_BUCKET, new GetBucket(bucket)).usage();
+    assertThat(usage.coveredBytes()).as("what was not copied still counts").isEqualTo(200);
+
+    deleteAllVersions();
+    deleteBucket();
+    var revived = run(to(good));
+    assertThat(counts(revived)).isEqualTo("{returned=1, unreadable=2}");
+    assertThat(revived.unreadableKeys()).containsExactlyInAnyOrder("deleted", "overwritten");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"soft-renamed", "soft-versioned-renamed"})
+  void objectThatWasRenamedBeforeTheEmptyingReturnsUnderItsLastName(String kind) {
+    create(kind);
+    put("a", "other");
+    rename("a", "b");
+    rename("b", "c");
+    age("2 seconds");
+    long before = data();
+    deleteAllVersions();
+    deleteBucket();
+
+    assertThat(run(WITHOUT_TIME).counts()).containsEntry("returned", 2L);
+    assertThat(data()).isEqualTo(before);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"soft-moved", "soft-versioned-moved"})
+  void objectThatWasRenamedDuringTheEmptyingReturnsOnce(String kind) {
+    create(kind);
+    put("a", "first", "second", "third");
+    delete("first", "second", "third");
+    rename("a", "b");
+    put("temporary");
+    rename("temporary", "final");
+    age("2 seconds");
+    deleteAllVersions();
+    deleteBucket();
+
+    run(WITHOUT_TIME);
+
+    assertThat(browse(now(), null)).containsExactly("a", "final", "first", "second", "third");
+  }
+
+  @Test
+  void copyThatWasMadeJustBeforeTheEmptyingReturnsWithItsSource() {
+    create("soft-copied");
+    put("a");
+    copy("a", "b");
+    age("2 seconds");
+    delete("a");
+    delete("b");
+    deleteBucket();
+
+    assertThat(counts(run(WITHOUT_TIME))).isEqualTo("{returned=2}");
   }
 
   @Test
@@ -766,6 +857,21 @@ class BucketRestoreIT {
   private void delete(String... keys) {
     var deletes = Stream.of(keys).map(key -> new DeleteKey(key, null, WritePrecondition.NONE));
     catalog.call(CatalogContract.DELETE_OBJECTS, new DeleteObjects(bucket, deletes.toList()));
+  }
+
+  private void copy(String sourceKey, String key) {
+    var find = new CatalogContract.FindObject(bucket, sourceKey, null);
+    var source = catalog.call(CatalogContract.FIND_OBJECT, find);
+    var copy =
+        new ClientCopy(catalog.nextId(session), source.info(), WritePrecondition.NONE, sourceKey);
+    var versions = List.of(new SharedVersion(key, source.versionId(), null, copy));
+    catalog.call(
+        CatalogRetainedContract.SHARE_VERSIONS, new ShareVersions(bucket, versions, false));
+  }
+
+  private void rename(String sourceKey, String key) {
+    copy(sourceKey, key);
+    delete(sourceKey);
   }
 
   private static Instant now() {

@@ -17,7 +17,7 @@ import java.util.UUID;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
-/// Keeps a restore from filling the quota of a versioned bucket.
+/// Keeps a restore from filling the quota of a versioned bucket, also one that is set later.
 ///
 /// A restore adds a copy above the version that it brings back, and above the delete markers that
 /// hid it. These get the attribute [VersionAttributes#COVERED], and count for no limit on objects
@@ -25,7 +25,9 @@ import java.util.function.Supplier;
 /// deleted, the SQL function `uncover_originals` makes its originals count again.
 public final class CoveredVersions {
   /// For each source `$2` whose key still has the head `$3`, selects the live markers above it and
-  /// the live versions with its data. It looks at the latest 100 versions of a key.
+  /// the live versions with its data. It looks at the latest 100 versions of a key. With suspended
+  /// versioning and soft delete, a copy is the null version, which the next write replaces, so it
+  /// covers nothing.
   private static final String FIND =
       """
       SELECT $4::text AS bucket, v.bucket_id, v.key, v.version_id, v.attributes, v.size_bytes
@@ -36,12 +38,13 @@ public final class CoveredVersions {
                       UNION (SELECT version_id FROM version WHERE bucket_id = $1 AND key = s.key
                                 AND noncurrent AND seq > s.seq ORDER BY seq DESC LIMIT 100)) ids,
              LATERAL (SELECT * FROM version WHERE version_id = ids.id OFFSET 0) v
-       WHERE EXISTS (SELECT FROM bucket WHERE bucket_id = $1 AND versioning = 'Enabled' AND %s)
+       WHERE EXISTS (SELECT FROM bucket WHERE bucket_id = $1 AND NOT is_replica_bucket(name)
+                        AND (versioning = 'Enabled' OR (versioning = 'Suspended' AND soft_delete_seconds IS NULL)))
          AND head_id = (SELECT version_id FROM object WHERE bucket_id = $1 AND key = s.key)
          AND v.deleted_seq IS NULL AND v.attributes ->> '%s' IS DISTINCT FROM '1'
          AND (v.marker OR coalesce(v.data_id, v.version_id) = coalesce(s.data_id, s.version_id))
       """
-          .formatted(BucketUsageCounters.HAS_QUOTA, VersionAttributes.COVERED);
+          .formatted(VersionAttributes.COVERED);
 
   private CoveredVersions() {}
 

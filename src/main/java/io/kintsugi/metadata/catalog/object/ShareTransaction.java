@@ -25,6 +25,7 @@ import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.Logged;
 import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
 import io.vertx.core.Future;
@@ -54,6 +55,11 @@ public final class ShareTransaction {
         SELECT FROM heal_task t JOIN segment s USING (write_id)
          WHERE t.write_id = w.id AND t.state = 'open' AND t.unrecoverable AND s.live OFFSET 0) lost)
       """;
+
+  private static final String FIND_UNREADABLE =
+      "SELECT v.version_id FROM unnest($1::uuid[]) u(id),"
+          + " LATERAL (SELECT * FROM version WHERE version_id = u.id OFFSET 0) v WHERE "
+          + IS_UNREADABLE;
 
   /// Includes the owners of what the new versions replace, so that all are locked in one order.
   private static final String LOCK_OWNERS =
@@ -327,6 +333,12 @@ public final class ShareTransaction {
         .compose(seq -> SharedCompletion.assignLayouts(tx, layouts).map(seq))
         .compose(
             seq -> ObjectRowMapper.supersede(tx, plan.supersededNewVersions(), List.of()).map(seq));
+  }
+
+  /// Returns the ids of those of the versions whose data is known to be unreadable.
+  public static Future<Set<String>> findUnreadable(SqlConnection tx, List<UUID> versionIds) {
+    return Database.run(tx, FIND_UNREADABLE, (Object) versionIds.toArray(UUID[]::new))
+        .map(rows -> Set.copyOf(SqlRows.map(rows, row -> SqlIds.hex(row.getUUID(0)))));
   }
 
   /// Returns what the bucket's usage loses, because live versions now count the same data.

@@ -5,7 +5,6 @@ import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 import static java.util.Objects.requireNonNullElse;
 
-import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareOutcome;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareResults;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
@@ -40,7 +39,6 @@ import io.kintsugi.metadata.catalog.object.SiteWriteFence;
 import io.kintsugi.metadata.catalog.retention.ObjectExpirer;
 import io.kintsugi.metadata.catalog.retention.RetentionPolicyRepository;
 import io.vertx.core.Future;
-import io.vertx.core.json.JsonObject;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
@@ -49,6 +47,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Stores restores and runs their pages.
@@ -104,7 +103,7 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
 
   private static final String ADVANCE =
       """
-      UPDATE bucket_restore SET next_page = $2, counts = $3, error = $4,
+      UPDATE bucket_restore SET next_page = $2, counts = $3, error = $4, unreadable_keys = $5,
              state = CASE WHEN $4::text IS NOT NULL THEN 'failed'
                           WHEN $2::text IS NULL THEN 'done' ELSE state END,
              finished = CASE WHEN $2::text IS NULL THEN clock_timestamp() END
@@ -319,7 +318,7 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
             task.getBoolean("revives") || RetainedVersionWalk.isCursor(task.getString("next_page"))
                 ? new RetainedVersionWalk(env, lockCap, restore, task, bucket)
                     .runPage(tx)
-                    .compose(page -> advance(tx, restore, page.next(), page.counts()))
+                    .compose(page -> advance(tx, restore, page.next(), page.tally()))
                 : restoreKeys(tx, restore, task, bucket))
         .onSuccess(_ -> CrashPoint.RESTORE_PAGE_COMMITTING.hit())
         .map(rows -> toRestore(requireRow(rows)));
@@ -335,22 +334,33 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
     return BucketHistoryQuery.readPage(tx, bucket, scope, task.getLong("started_seq"), listing)
         .compose(page ->
             findAccess(tx, restore, bucket, page.rows())
-                .compose(access -> apply(tx, restore, bucket, page.rows(), access))
+                .compose(access ->
+                    ShareTransaction.findUnreadable(
+                            tx, access.keySet().stream().map(SqlIds::uuid).toList())
+                        .compose(lost -> apply(tx, restore, bucket, page.rows(), access, lost)))
                 .compose(sums ->
                     advance(tx, restore, page.next() == null ? sequel : page.next(), sums)));
   }
 
   /// Fails a restore whose selection has turned out to hold no object, then or now.
   private static Future<RowSet<Row>> advance(
-      SqlConnection tx, Restore restore, @Nullable String nextPage, JsonObject counts) {
+      SqlConnection tx, Restore restore, @Nullable String nextPage, RestoreTally tally) {
     var scope = restore.scope();
+    var counts = tally.counts();
     boolean unmatched =
         nextPage == null
             && !(scope.prefixes().isEmpty() && scope.keys().isEmpty())
             && counts.fieldNames().stream()
                 .allMatch(label -> LEFT_BEHIND.contains(label) || counts.getLong(label) == 0);
     var error = "No object matches the selection, at that time or now. Choose another time.";
-    return Database.run(tx, ADVANCE, restore.id().id(), nextPage, counts, unmatched ? error : null);
+    return Database.run(
+        tx,
+        ADVANCE,
+        restore.id().id(),
+        nextPage,
+        counts,
+        unmatched ? error : null,
+        tally.unreadableKeys());
   }
 
   private static Row requireHistoryKept(RowSet<Row> buckets, Row task, RestoreScope scope) {
@@ -390,32 +400,40 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
         _ -> RestoredAccessQuery.run(env, tx, bucket.getInteger("bucket_id"), name, targets));
   }
 
-  /// Returns the restore's new counts.
-  private Future<JsonObject> apply(
+  /// @param unreadable the ids of the targets whose data is unreadable
+  private Future<RestoreTally> apply(
       SqlConnection tx,
       Restore restore,
       Row bucket,
       List<Row> page,
-      Map<String, RestoredAccess> accessById) {
-    var counts = new HashMap<>(restore.counts());
+      Map<String, RestoredAccess> accessById,
+      Set<String> unreadable) {
+    var tally = new RestoreTally(restore);
     var writes = new ArrayList<SharedVersion>();
-    var labelsOfWrites = new ArrayList<List<String>>();
+    var countsOfWrites = new ArrayList<Runnable>();
     var attributes = new HashMap<String, Map<String, String>>();
     for (var row : page) {
+      var key = row.getString("entry");
       var target = SqlRows.hexOrNull(row, "target_id");
       var access = target == null ? null : accessById.get(target);
-      var effect =
+      var planned =
           access != null && access.sameAsHead() ? RestoreEffect.UNCHANGED : effectOf(restore, row);
-      var labels =
-          effect.writes() && access != null && access.aclReduced()
-              ? List.of(effect.label(), BucketRestoreContract.ACL_REDUCED)
-              : List.of(effect.label());
-      if (effect.writes() && !restore.scope().dryRun()) {
-        var key = row.getString("entry");
+      var effect =
+          planned.writes() && target != null && unreadable.contains(target)
+              ? RestoreEffect.UNREADABLE
+              : planned;
+      Runnable count =
+          () -> {
+            tally.add(key, effect);
+            if (effect.writes() && access != null && access.aclReduced()) {
+              tally.add(BucketRestoreContract.ACL_REDUCED);
+            }
+          };
+      if ((effect.writes() || planned == RestoreEffect.RETURNED) && !restore.scope().dryRun()) {
         writes.add(new SharedVersion(key, target, SqlRows.hexOrNull(row, "head_id"), null));
-        labelsOfWrites.add(labels);
+        countsOfWrites.add(count);
       } else {
-        labels.forEach(label -> counts.merge(label, 1L, Long::sum));
+        count.run();
       }
     }
     accessById.forEach((id, access) -> attributes.put(id, access.attributes()));
@@ -431,11 +449,14 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
                 () -> new ShareTransaction(request, env, lockCap, attributes).run(tx));
     return written.map(shared -> {
       for (int i = 0; i < writes.size(); i++) {
-        boolean committed = shared.results().get(i).outcome() == ShareOutcome.COMMITTED;
-        var labels = committed ? labelsOfWrites.get(i) : List.of(RestoreEffect.SKIPPED.label());
-        labels.forEach(label -> counts.merge(label, 1L, Long::sum));
+        var key = writes.get(i).key();
+        switch (shared.results().get(i).outcome()) {
+          case COMMITTED -> countsOfWrites.get(i).run();
+          case SOURCE_UNREADABLE -> tally.add(key, RestoreEffect.UNREADABLE);
+          case KEY_CHANGED, SOURCE_GONE -> tally.add(key, RestoreEffect.SKIPPED);
+        }
       }
-      return new JsonObject(new HashMap<String, Object>(counts));
+      return tally;
     });
   }
 
@@ -467,6 +488,7 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
             row.getBoolean("dry_run")),
         LabeledEnum.parse(RestoreState.class, row.getString("state")),
         counts,
+        List.of(row.getArrayOfStrings("unreadable_keys")),
         BucketHistoryQuery.isComplete(row, to),
         row.getBoolean("has_expiry"),
         row.getBoolean("closes"),

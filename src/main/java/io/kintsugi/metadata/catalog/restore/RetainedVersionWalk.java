@@ -10,11 +10,11 @@ import io.kintsugi.contract.retention.BucketRestoreContract.Restore;
 import io.kintsugi.contract.retention.BucketRestoreContract.RestoreEffect;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.object.RetentionCap;
 import io.kintsugi.metadata.catalog.object.ShareTransaction;
 import io.vertx.core.Future;
-import io.vertx.core.json.JsonObject;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.HashMap;
@@ -60,8 +60,9 @@ final class RetainedVersionWalk {
           + SIBLINGS
           + " AND l.seq > r.seq AND NOT lv.marker ORDER BY l.seq LIMIT 1)";
 
-  /// `$9` selects the objects that were created after the time. `present` is the data that a live
-  /// version has, or one at the time had, for the keys in which versions share data.
+  /// `$9` selects the objects that were created after the time, unless they were renamed or are the
+  /// new name of one that returns. `present` is the data that a live version has, or one at the
+  /// time had, for the keys in which versions share data.
   ///
   /// The second branch returns no row. It only reports those that the table has lost.
   private static final String PAGE =
@@ -100,6 +101,11 @@ final class RetainedVersionWalk {
                  THEN 'NONCURRENT' ELSE 'CURRENT' END
                WHEN $9 AND NOT r.marker AND NOT is_past(r.since, $2, ahead) AND CASE WHEN %4$s THEN false
                  ELSE (SELECT lv.marker FROM %2$s AND %3$s ORDER BY l.seq DESC LIMIT 1) IS NOT false END
+                 AND CASE WHEN r.shared THEN renamed_at(r.version_id) IS NULL AND NOT EXISTS (
+                   SELECT FROM other_retained_names(r.version_id) o
+                    WHERE (everything OR o.key = ANY($4) OR o.key ^@ ANY($3))
+                      AND CASE WHEN is_past(o.since, $2, ahead) THEN renamed_at(o.version_id) > $2 END)
+                 ELSE true END
                  THEN 'CURRENT'
                WHEN r.shared AND r.data IN (SELECT data FROM present) THEN 'COPIED'
                WHEN %4$s
@@ -157,7 +163,7 @@ final class RetainedVersionWalk {
   }
 
   /// The restore's counts after a page, and the cursor of the next one.
-  record Progress(JsonObject counts, @Nullable String next) {}
+  record Progress(RestoreTally tally, @Nullable String next) {}
 
   private final RuntimeEnvironment env;
   private final RetentionCap lockCap;
@@ -168,7 +174,7 @@ final class RetainedVersionWalk {
   private final boolean includesNewer;
   private final boolean versioned;
   private final Cursor cursor;
-  private final Map<String, Long> counts;
+  private final RestoreTally tally;
 
   RetainedVersionWalk(
       RuntimeEnvironment env, RetentionCap lockCap, Restore restore, Row task, Row bucket) {
@@ -181,7 +187,7 @@ final class RetainedVersionWalk {
     revives = task.getBoolean("revives");
     includesNewer = task.getBoolean("includes_newer");
     cursor = Cursor.parse(task.getString("next_page"));
-    counts = new HashMap<>(restore.counts());
+    tally = new RestoreTally(restore);
   }
 
   static boolean isCursor(@Nullable String text) {
@@ -229,8 +235,7 @@ final class RetainedVersionWalk {
   }
 
   private Progress toProgress(@Nullable Cursor next) {
-    var json = new JsonObject(new HashMap<String, Object>(counts));
-    return new Progress(json, next == null ? null : next.encode());
+    return new Progress(tally, next == null ? null : next.encode());
   }
 
   /// Counts the rows, and restores those that come back. Returns the keys that it has written.
@@ -242,13 +247,13 @@ final class RetainedVersionWalk {
             .filter(row -> !row.getBoolean("marker"))
             .map(row -> row.getUUID("version_id"))
             .toList();
-    return RestoredAccessQuery.run(env, tx, bucketId, restore.id().bucket(), sources)
-        .compose(accessById ->
-            write(
-                    tx,
-                    returning.stream().filter(row -> !row.getBoolean("touched")).toList(),
-                    accessById)
-                .onSuccess(written -> returning.forEach(row -> count(row, written, accessById))));
+    var untouched = returning.stream().filter(row -> !row.getBoolean("touched")).toList();
+    var unreadable = ShareTransaction.findUnreadable(tx, sources);
+    var access = RestoredAccessQuery.run(env, tx, bucketId, restore.id().bucket(), sources);
+    return Future.all(unreadable, access)
+        .compose(_ -> write(tx, untouched, access.result()))
+        .onSuccess(written ->
+            returning.forEach(row -> count(row, written, access.result(), unreadable.result())));
   }
 
   private Future<Set<String>> write(
@@ -284,35 +289,40 @@ final class RetainedVersionWalk {
     var state = pastStateOf(row);
     boolean restored = state == PastState.CURRENT || state == PastState.COPIED || comesBack(row);
     if (!restored && state != PastState.UNSELECTED && !row.getBoolean("marker")) {
-      increment(
+      tally.add(
           state == PastState.ABSENT_OBJECT
               ? BucketRestoreContract.LEFT_OBJECTS
               : BucketRestoreContract.LEFT_VERSIONS);
     }
   }
 
-  private void count(Row row, Set<String> written, Map<String, RestoredAccess> accessById) {
-    var access = accessById.get(SqlRows.hexOrNull(row, "version_id"));
+  private void count(
+      Row row,
+      Set<String> written,
+      Map<String, RestoredAccess> accessById,
+      Set<String> unreadable) {
+    var id = SqlIds.hex(row.getUUID("version_id"));
+    var access = accessById.get(id);
     if (access == null) {
       if (row.getBoolean("marker") && pastStateOf(row) == PastState.CURRENT) {
-        increment(BucketRestoreContract.HIDDEN);
+        tally.add(BucketRestoreContract.HIDDEN);
       }
       return;
     }
     boolean restored = restore.scope().dryRun() || written.contains(keyOf(row));
+    if (restored && unreadable.contains(id)) {
+      tally.add(keyOf(row), RestoreEffect.UNREADABLE);
+      return;
+    }
     if (pastStateOf(row) == PastState.NONCURRENT) {
-      increment(
+      tally.add(
           restored ? BucketRestoreContract.OLD_VERSIONS : BucketRestoreContract.LEFT_VERSIONS);
       return;
     }
-    increment((restored ? RestoreEffect.RETURNED : RestoreEffect.SKIPPED).label());
+    tally.add((restored ? RestoreEffect.RETURNED : RestoreEffect.SKIPPED).label());
     if (restored && access.aclReduced()) {
-      increment(BucketRestoreContract.ACL_REDUCED);
+      tally.add(BucketRestoreContract.ACL_REDUCED);
     }
-  }
-
-  private void increment(String label) {
-    counts.merge(label, 1L, Long::sum);
   }
 
   private static String keyOf(Row row) {

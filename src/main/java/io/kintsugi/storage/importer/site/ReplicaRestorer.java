@@ -349,7 +349,13 @@ final class ReplicaRestorer {
     var reason =
         "%s could not be restored. Remove the causes, and start the restore again."
             .formatted(countObjects(failed));
-    return failed == 0
+    long unreadable = done.counts().getOrDefault(RestoreEffect.UNREADABLE.label(), 0L);
+    if (unreadable > 0) {
+      reason =
+          "%sVersions with too few intact shards on the replica: %d. The bucket's history in its dashboard names them."
+              .formatted(failed == 0 ? "" : reason + " ", unreadable);
+    }
+    return failed + unreadable == 0
         ? end(order, RestoreState.DONE, null)
         : end(order, RestoreState.FAILED, reason);
   }

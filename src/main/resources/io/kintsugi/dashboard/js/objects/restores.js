@@ -44,6 +44,10 @@ function describeSelection({ prefixes = [], keys = [] }) {
 
 const describeSource = ({ to }) => (to ? `As it was at ${zonedTime(to)}` : 'From deleted data');
 
+const isCounted = (run) => ['done', 'incomplete'].includes(run?.state);
+
+const describeUnreadable = (count, keys) => `${format.plural(count, 'version')}: ${format.someOf(keys.map(visibleName), 10)}`;
+
 /** Starts a dry run and follows it to its end, or cancels it when the component goes. */
 function useDryRun(bucket, scope) {
   const [state, setState] = useState({});
@@ -56,7 +60,7 @@ function useDryRun(bucket, scope) {
         await new Promise((resolve) => setTimeout(resolve, DRY_RUN_POLL_MILLIS));
         run = await (stopped ? cancelRestore(run) : request('GET', url`/api/v1/buckets/${run.bucket}/restores/${run.id}`));
       }
-      if (run.state !== 'done') throw new Error(run.error ?? 'The dry run was cancelled.');
+      if (!isCounted(run)) throw new Error(run.error ?? 'The dry run was cancelled.');
       setState({ data: run });
     }
     follow().catch((error) => setState({ error }));
@@ -65,7 +69,7 @@ function useDryRun(bucket, scope) {
   return state;
 }
 
-function DryRunResult({ run: { counts, left_behind: left, to, warnings }, removesNewer }) {
+function DryRunResult({ run: { counts, left_behind: left, unreadable_keys: unreadable, to, warnings }, removesNewer }) {
   const objects = (count) => format.plural(count, 'object');
   const andVersions = (count) => (count > 0 ? ` and ${format.plural(count, 'old version')}` : '');
   return html`
@@ -73,6 +77,7 @@ function DryRunResult({ run: { counts, left_behind: left, to, warnings }, remove
       <${Facts} items=${[
         ['Come back', objects(counts.returned) + andVersions(counts.old_versions)],
         counts.hidden > 0 && ['Stay hidden by delete markers', objects(counts.hidden)],
+        counts.unreadable > 0 && ['Unreadable', describeUnreadable(counts.unreadable, unreadable)],
         ['Change', objects(counts.changed)],
         ['Disappear', objects(removesNewer ? counts.newer : 0)],
         ['Stay as they are', objects(counts.unchanged + (removesNewer ? 0 : counts.newer))],
@@ -87,7 +92,7 @@ function RestoreDialog({ bucket, scope, title = `Restore ${bucket.name}?` }) {
   const deleted = !!bucket.deletedId;
   const { data: run, error } = useDryRun(bucket, scope);
   const [removesNewer, setRemovesNewer] = useState(!!scope.remove_newer);
-  const counted = run?.state === 'done';
+  const counted = isCounted(run);
   const demoted = useDemoted(bucket.name);
   async function restore(values) {
     const started = await startRestore(bucket, { ...scope, remove_newer: !!values.remove_newer, as: values.as });
@@ -125,18 +130,19 @@ function RestoreActions({ restore }) {
     return html`<${ConfirmButton} label="Stop" title="Stop the restore?" action=${() => cancelRestore(restore)}>${CANCEL_RESTORE}<//>`;
   }
   const scope = { to: started, prefixes, keys, remove_newer: true };
-  return counts.returned + counts.changed + counts.removed > 0 && html`
+  return counts.returned + counts.changed + counts.removed + counts.unreadable > 0 && html`
     <${DialogButton} dialog=${html`<${RestoreDialog} bucket=${{ name: bucket }} scope=${scope} title="Undo the restore, and all changes since?" />`}>Undo<//>`;
 }
 
 const COLUMNS = [
   ['Selection', (restore) => html`<span class="name">${describeSelection(restore)}</span><${Detail}>${describeSource(restore)}<//>`, 'subject'],
   ['State', ({ state }) => html`<${Status} value=${state === 'done' ? 'completed' : state} />`],
-  ['Objects', ({ counts, error }) => html`
+  ['Objects', ({ counts, unreadable_keys: unreadable, error }) => html`
     ${format.count(counts.returned)} came back, ${format.count(counts.changed)} changed, ${format.count(counts.removed)} removed,
     ${' '}${format.count(counts.unchanged + counts.newer)} kept
     <${Detail}>${counts.old_versions > 0 && `With ${format.plural(counts.old_versions, 'old version')}`}<//>
-    <${Detail}>${counts.skipped > 0 && `${format.count(counts.skipped)} skipped, because a client changed them meanwhile or their earlier version is unreadable`}<//>
+    <${Detail}>${counts.skipped > 0 && `${format.count(counts.skipped)} skipped, because a client changed them meanwhile`}<//>
+    <${Detail}>${counts.unreadable > 0 && `Too few intact shards in ${describeUnreadable(counts.unreadable, unreadable)}`}<//>
     <${Detail}>${counts.acl_reduced > 0 && `${format.count(counts.acl_reduced)} without their public or withdrawn ACL entries`}<//>
     <${Detail}>${error}<//>`],
   ['Started', ({ started }) => html`<${Time} value=${started} />`],

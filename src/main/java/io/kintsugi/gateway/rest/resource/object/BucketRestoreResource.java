@@ -21,6 +21,7 @@ import io.kintsugi.contract.retention.BucketRestoreContract.Restore;
 import io.kintsugi.contract.retention.BucketRestoreContract.RestoreEffect;
 import io.kintsugi.contract.retention.BucketRestoreContract.RestoreId;
 import io.kintsugi.contract.retention.BucketRestoreContract.RestoreScope;
+import io.kintsugi.contract.retention.BucketRestoreContract.RestoreState;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
@@ -216,6 +217,13 @@ public record BucketRestoreResource(RuntimeEnvironment env) {
     long leftObjects = requireNonNullElse(counts.remove(BucketRestoreContract.LEFT_OBJECTS), 0L);
     long leftVersions = requireNonNullElse(counts.remove(BucketRestoreContract.LEFT_VERSIONS), 0L);
     var warnings = new ArrayList<String>();
+    long unreadable = counts.getOrDefault(RestoreEffect.UNREADABLE.label(), 0L);
+    boolean incomplete = restore.state() == RestoreState.DONE && unreadable > 0;
+    if (unreadable > 0) {
+      warnings.add(
+          "%s too few intact shards, and no object is replaced by such a version. Bring the disks back and restore again, or choose another time."
+              .formatted(unreadable == 1 ? "1 version has" : unreadable + " versions have"));
+    }
     if (leftObjects > 0) {
       warnings.add(
           "This leaves %s deleted %s behind, which did not exist at the chosen time. If you need more, choose another time."
@@ -248,12 +256,13 @@ public record BucketRestoreResource(RuntimeEnvironment env) {
         .put("keys", scope.keys())
         .put("dry_run", scope.dryRun())
         .put("remove_newer", scope.removeNewer())
-        .put("state", restore.state().label())
+        .put("state", incomplete ? "incomplete" : restore.state().label())
         .put("error", restore.error())
         .put("started", restore.started())
         .put("finished", restore.finished())
         .put("history_complete", restore.complete())
         .put("counts", counts)
+        .put("unreadable_keys", restore.unreadableKeys())
         .put("left_behind", JsonObject.of("objects", leftObjects, "versions", leftVersions))
         .put("closes", restore.closes())
         .put("warnings", warnings)

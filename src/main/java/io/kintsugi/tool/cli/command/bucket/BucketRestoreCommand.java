@@ -73,6 +73,7 @@ final class BucketRestoreCommand extends Subcommand implements Callable<Integer>
     var state = restore.path("state").asText();
     printMessage(restore, (dryRun ? "Dry run " : "Restore ") + state + ": " + describe(restore));
     warnOfWhatIsMissing(restore);
+    printUnreadable(restore.path("unreadable_keys"));
     long reduced = restore.path("counts").path("acl_reduced").asLong();
     if (reduced > 0) {
       progressOut().printf("%d are without their public or withdrawn ACL entries.%n", reduced);
@@ -81,6 +82,14 @@ final class BucketRestoreCommand extends Subcommand implements Callable<Integer>
       err().println("kintsugi: " + oneLine(restore.path("error").asText()));
     }
     return exitCodeFor(state.equals("done"));
+  }
+
+  private void printUnreadable(JsonNode unreadableKeys) {
+    var out = progressOut();
+    unreadableKeys.forEach(key -> out.println(oneLine(key.asText()) + ": too few intact shards"));
+    if (!unreadableKeys.isEmpty()) {
+      out.println("Bring the disks back and restore again, or choose another time.");
+    }
   }
 
   private void warnOfWhatIsMissing(JsonNode restore) {
@@ -156,7 +165,8 @@ final class BucketRestoreCommand extends Subcommand implements Callable<Integer>
     var counts = restore.path("counts");
     long old = counts.path("old_versions").asLong();
     long hidden = counts.path("hidden").asLong();
-    return "%s come back%s%s, %s change, %s disappear, %s are unchanged, %s newer ones stay, %s skipped as changed meanwhile or unreadable"
+    long unreadable = counts.path("unreadable").asLong();
+    return "%s come back%s%s, %s change, %s disappear, %s are unchanged, %s newer ones stay, %s skipped for concurrent writes%s"
         .formatted(
             counts.path("returned"),
             old > 0 ? " with " + old + " old versions" : "",
@@ -165,7 +175,8 @@ final class BucketRestoreCommand extends Subcommand implements Callable<Integer>
             counts.path("removed"),
             counts.path("unchanged"),
             counts.path("newer"),
-            counts.path("skipped"));
+            counts.path("skipped"),
+            unreadable > 0 ? ", " + unreadable + " unreadable" : "");
   }
 
   private static String path(String name) {

@@ -47,6 +47,7 @@ class BucketRestoreResourceTest extends RestFixture {
             scope,
             RestoreState.RUNNING,
             counts,
+            List.of(),
             false,
             true,
             true,
