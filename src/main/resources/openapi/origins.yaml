@@ -235,8 +235,8 @@ components:
         hardware:
           type: [string, "null"]
           description: >-
-            The disk, server or bucket on which the origin was last seen. Origins with the same
-            one are one failure domain.
+            The disks, server or bucket on which the origin was last seen, separated by commas.
+            Origins that have one in common are one failure domain.
         node:
           type: [string, "null"]
           description: The node that hosts the origin.
@@ -376,8 +376,8 @@ components:
         hardware:
           type: [string, "null"]
           description: >-
-            The disk, server or bucket on which the origin was last seen. Origins with the same
-            one are one failure domain.
+            The disks, server or bucket on which the origin was last seen, separated by commas.
+            Origins that have one in common are one failure domain.
         node:
           type: [string, "null"]
           description: The node that hosts the origin.

@@ -65,7 +65,7 @@ public final class ConfigChecker {
     requireValidSettings(config);
     requireBuiltInPoliciesAtFirstStart(config);
     requireDeclaredClassesAtFirstStart(config);
-    checkFiles(config).forEach(out::println);
+    checkFiles(config, offline).forEach(out::println);
     var findings = offline ? List.<CheckFinding>of() : checkRemote(config);
     findings.forEach(out::println);
     long errors = findings.stream().filter(CheckFinding::isError).count();
@@ -237,7 +237,7 @@ public final class ConfigChecker {
   }
 
   /// Returns a summary of the configuration, or throws with the first problem.
-  private static List<String> checkFiles(NodeConfig config) {
+  private static List<String> checkFiles(NodeConfig config, boolean offline) {
     requireAccessForSetup(config, readVerticles(config).names().contains("access"));
     requireWritable("data directory", config.dataDir());
     var lines = new ArrayList<String>();
@@ -282,7 +282,7 @@ public final class ConfigChecker {
               ? "warning: no disks are configured, so serve starts only if its arguments name some"
               : "warning: no disks are configured");
     } else {
-      lines.addAll(LayoutReport.describeConfigured(origins));
+      lines.addAll(LayoutReport.describeConfigured(origins, offline));
     }
     lines.addAll(LayoutReport.describeMounts(config));
     return lines;

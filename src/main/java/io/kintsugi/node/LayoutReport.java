@@ -10,6 +10,7 @@ import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.storage.origin.config.HardwareLookup;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,6 +18,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -30,15 +32,18 @@ public final class LayoutReport {
   private LayoutReport() {}
 
   /// Returns the lines of the report for a node that does not run.
-  public static List<String> describeConfigured(List<OriginDefinition> configured) {
-    return describe(configured.size(), locate(configured, LayoutReport::findDevice));
+  ///
+  /// @param offline leaves host names unresolved
+  public static List<String> describeConfigured(
+      List<OriginDefinition> configured, boolean offline) {
+    return describe(configured.size(), locate(configured, LayoutReport::findDevice, offline));
   }
 
   /// The layout of a cluster depends on the other nodes, so only shared devices are reported.
   public static List<String> describeClusterNode(List<OriginDefinition> configured) {
     var lines = new ArrayList<String>();
     lines.add("layout depends on the whole cluster; see kintsugi durability");
-    lines.addAll(describeShared(locate(configured, LayoutReport::findDevice), ONE_DOMAIN));
+    lines.addAll(describeShared(locate(configured, LayoutReport::findDevice, true), ONE_DOMAIN));
     return lines;
   }
 
@@ -108,51 +113,48 @@ public final class LayoutReport {
 
   /// Returns the states that the origins would have. The hardware of a hung mount stays unknown.
   static List<OriginState> locate(
-      List<OriginDefinition> configured, Function<Path, Optional<String>> device) {
+      List<OriginDefinition> configured, Function<Path, Optional<String>> device, boolean offline) {
     var probes = new HashMap<String, MountProbe<Optional<String>>>();
     for (var origin : configured) {
-      if (origin.kind() == OriginKind.LOCAL) {
-        var path = Path.of(origin.settings().getOrDefault("path", ""));
-        probes.put(origin.id(), new MountProbe<>(() -> device.apply(path)));
-      }
+      var named = Optional.ofNullable(OriginHardware.ofRemote(origin));
+      probes.put(
+          origin.id(),
+          new MountProbe<>(() ->
+              (origin.kind() == OriginKind.LOCAL ? device.apply(Path.of(placeOf(origin))) : named)
+                  .map(name -> offline ? name : HardwareLookup.addAddresses(name))));
     }
     var states = new ArrayList<OriginState>();
     for (var origin : configured) {
-      var probe = probes.get(origin.id());
       var hardware =
-          probe == null
-              ? OriginHardware.ofRemote(origin)
-              : probe.await(PROBE_TIMEOUT).flatMap(found -> found).orElse(null);
-      var place = probe == null ? origin.id() : origin.settings().getOrDefault("path", "");
+          Objects.requireNonNull(probes.get(origin.id()))
+              .await(PROBE_TIMEOUT)
+              .flatMap(found -> found)
+              .orElse(OriginHardware.ofRemote(origin));
       states.add(
-          OriginState.planned(origin.id(), origin.kind(), place, origin.domain(), 0, 0)
+          OriginState.planned(origin.id(), origin.kind(), placeOf(origin), origin.domain(), 0, 0)
               .withHardware(hardware));
     }
     return states;
+  }
+
+  private static String placeOf(OriginDefinition origin) {
+    return origin.kind() == OriginKind.LOCAL
+        ? origin.settings().getOrDefault("path", "")
+        : origin.id();
   }
 
   private static String origins(int count) {
     return count + (count == 1 ? " origin" : " origins");
   }
 
-  /// Identifies the device on which the path is, or would be created. Partitions of one disk count
-  /// as the same device.
+  /// Identifies the hardware on which the path is, or would be created.
   private static Optional<String> findDevice(Path path) {
     var existing = path;
     while (existing.getParent() != null && !Files.exists(existing)) {
       existing = existing.getParent();
     }
     try {
-      // The bit layout of Linux's dev_t; see makedev(3).
-      long id = (Long) Files.getAttribute(existing, "unix:dev");
-      long major = ((id >>> 8) & 0xfff) | ((id >>> 32) & 0xfffff000L);
-      long minor = (id & 0xff) | ((id >>> 12) & 0xffffff00L);
-      var number = major + ":" + minor;
-      var sysfs = Path.of("/sys/dev/block", number);
-      return Optional.of(
-          Files.exists(sysfs.resolve("partition"))
-              ? Files.readString(sysfs.toRealPath().resolveSibling("dev")).strip()
-              : number);
+      return Optional.of(HardwareLookup.ofDirectory(existing));
     } catch (IOException _) {
       // The origin's health check reports an unreadable disk.
       return Optional.empty();

@@ -24,7 +24,7 @@ class LayoutReportTest {
             .toList();
     return LayoutReport.describe(
         paths.length,
-        LayoutReport.locate(origins, path -> Optional.of(path.getName(0).toString())));
+        LayoutReport.locate(origins, path -> Optional.of(path.getName(0).toString()), true));
   }
 
   @Test
@@ -71,7 +71,7 @@ class LayoutReportTest {
         LayoutReport.describe(
             3,
             LayoutReport.locate(
-                origins, path -> path.endsWith("hung") ? hung.join() : Optional.of("sda")));
+                origins, path -> path.endsWith("hung") ? hung.join() : Optional.of("sda"), true));
     hung.complete(Optional.empty());
     assertThat(lines.getLast()).startsWith("warning: /a, /b are on the same device");
   }

@@ -25,6 +25,11 @@ public final class MountTable {
   /// @param root the directory within the source that is mounted
   /// @param options the comma-separated options of the file system
   public record Mount(String type, String source, String root, String options) {
+    /// Returns true for the root file system of a typical container.
+    public boolean isOverlay() {
+      return type.equals("overlay") || type.equals("fuse.fuse-overlayfs");
+    }
+
     /// Returns true for NFS 4.2 and later.
     public boolean supportsServerSideCopy() {
       return type.equals("nfs4") && options.matches("(.*,)?vers=4\\.[2-9](,.*)?");

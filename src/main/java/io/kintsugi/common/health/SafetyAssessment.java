@@ -450,6 +450,11 @@ public final class SafetyAssessment {
 
   private void addSharedHardware(List<OriginState> origins) {
     var topology = PoolTopology.of(origins);
+    var uncertain = topology.failureDomains().findUncertain(origins);
+    if (!uncertain.isEmpty()) {
+      add(SafetyCode.DISKS_UNKNOWN, uncertain, "");
+      tolerance = "";
+    }
     if (topology.isSinglePointOfFailure()) {
       SharedDevice.findAll(origins)
           .forEach(shared -> add(SafetyCode.SHARED_DEVICE, shared.origins(), shared.device()));

@@ -4,13 +4,15 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.Pure;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 
 /// Divides origins into the sets that fail together.
 ///
-/// Two origins are in one failure domain if they have the same [hardware][OriginHardware] or the
-/// same `domain` label, directly or through other origins. A label can therefore join origins, but
-/// never separate them. A failure domain is named after the first of its labels.
+/// Two origins are in one failure domain if they share [hardware][OriginHardware] or have the same
+/// `domain` label, directly or through other origins. A label can therefore join origins, but never
+/// separate them. A failure domain is named after the first of its labels.
 @Pure
 public final class FailureDomains {
   /// Leads from a label to a lesser one of the same failure domain.
@@ -18,20 +20,31 @@ public final class FailureDomains {
 
   private final Map<String, String> labelsById = new HashMap<>();
 
-  private FailureDomains() {}
+  private final Function<OriginState, String> labelOf;
 
-  public static FailureDomains of(Collection<OriginState> origins) {
-    var domains = new FailureDomains();
-    var labelsByHardware = new HashMap<String, String>();
+  private FailureDomains(Collection<OriginState> origins, Function<OriginState, String> labelOf) {
+    this.labelOf = labelOf;
+    var labelsByPart = new HashMap<String, String>();
     for (var origin : origins) {
-      domains.labelsById.put(origin.id(), origin.domain());
-      var hardware = origin.hardware();
-      var other = hardware == null ? null : labelsByHardware.putIfAbsent(hardware, origin.domain());
-      if (other != null) {
-        domains.join(other, origin.domain());
+      var label = labelOf.apply(origin);
+      labelsById.put(origin.id(), label);
+      for (var part : OriginHardware.knownPartsOf(origin.hardware())) {
+        var other = labelsByPart.putIfAbsent(part, label);
+        if (other != null) {
+          join(other, label);
+        }
       }
     }
-    return domains;
+  }
+
+  public static FailureDomains of(Collection<OriginState> origins) {
+    return of(origins, OriginState::domain);
+  }
+
+  /// Uses other labels than the operator's.
+  public static FailureDomains of(
+      Collection<OriginState> origins, Function<OriginState, String> labelOf) {
+    return new FailureDomains(origins, labelOf);
   }
 
   private void join(String label, String other) {
@@ -49,7 +62,7 @@ public final class FailureDomains {
   }
 
   public String nameOf(OriginState origin) {
-    return findRoot(origin.domain());
+    return findRoot(labelOf.apply(origin));
   }
 
   /// An origin that is not in the pool is a failure domain of its own.
@@ -60,6 +73,20 @@ public final class FailureDomains {
   /// Returns whether origins with different labels share hardware.
   public boolean isShared() {
     return !parents.isEmpty();
+  }
+
+  /// Returns the ids of the origins whose unknown disks may be those of another failure domain.
+  public List<String> findUncertain(Collection<OriginState> origins) {
+    return origins.stream()
+        .filter(origin -> OriginHardware.hasUnknownDisks(origin.hardware()))
+        .filter(origin ->
+            origins.stream()
+                .anyMatch(other ->
+                    !nameOf(other).equals(nameOf(origin))
+                        && OriginHardware.mayShareDisks(origin.hardware(), other.hardware())))
+        .map(OriginState::id)
+        .sorted()
+        .toList();
   }
 
   public int countDistinct(Collection<String> originIds) {

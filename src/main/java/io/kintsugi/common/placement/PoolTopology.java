@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
 ///
 /// A segment with `m` parity shards survives the loss of a group if the group holds at most `m` of
 /// its shards. In a cluster, the groups are the zones if every node has one and there are at least
-/// three, and otherwise the nodes. A shared origin does not fail with any node, so its failure
-/// domain is its group.
+/// three, and otherwise the nodes. Nodes that share a disk are one group, unless that would leave
+/// only one. A shared origin does not fail with any node, so its failure domain is its group.
 ///
 /// On a single node the groups are the [FailureDomains]. None are needed if no origins share
 /// hardware, and none are possible if all do: the directories of a single disk each take a shard,
@@ -46,11 +46,15 @@ public final class PoolTopology {
   private final FailureDomains domains;
   private final boolean spansNodes;
 
+  /// Names the nodes that share a disk alike.
+  private final Function<OriginState, String> nodeOf;
+
   private PoolTopology(Collection<OriginState> origins) {
     members =
         origins.stream().filter(origin -> !origin.flags().contains(OriginState.DRAINING)).toList();
     domains = FailureDomains.of(origins);
     spansNodes = countNodes(members) >= 2;
+    nodeOf = joinNodes(origins, members);
     if (spansNodes) {
       groupByNode(origins);
     } else if (domains.isShared() && countFailureDomains() >= 2) {
@@ -60,6 +64,17 @@ public final class PoolTopology {
 
   public static PoolTopology of(Collection<OriginState> origins) {
     return new PoolTopology(origins);
+  }
+
+  private static Function<OriginState, String> joinNodes(
+      Collection<OriginState> origins, List<OriginState> members) {
+    Function<OriginState, String> alone = origin -> String.valueOf(origin.attachedNode());
+    var joined = FailureDomains.of(attached(origins), alone);
+    return count(attached(members), joined::nameOf) >= 2 ? joined::nameOf : alone;
+  }
+
+  private static List<OriginState> attached(Collection<OriginState> origins) {
+    return origins.stream().filter(origin -> origin.attachedNode() != null).toList();
   }
 
   private void groupByNode(Collection<OriginState> origins) {
@@ -75,7 +90,7 @@ public final class PoolTopology {
           origin.id(),
           node == null
               ? "domain " + domains.nameOf(origin)
-              : byZone ? "zone " + origin.zone() : "node " + node);
+              : byZone ? "zone " + origin.zone() : "node " + nodeOf.apply(origin));
     }
   }
 
@@ -97,8 +112,9 @@ public final class PoolTopology {
   public PoolTopology forNewWrites() {
     boolean lastOfTwo =
         spansNodes
-            ? countNodes(members) == 2
-                && countNodes(members.stream().filter(OriginRank::isWritable).toList()) < 2
+            ? count(attached(members), nodeOf) == 2
+                && count(attached(members.stream().filter(OriginRank::isWritable).toList()), nodeOf)
+                    < 2
             : hasGroups()
                 && countFailureDomains() == 2
                 && count(

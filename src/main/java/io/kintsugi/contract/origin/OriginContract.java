@@ -189,8 +189,8 @@ public final class OriginContract {
   /// @param node the node that hosts the origin, or null if there is none
   /// @param zone the zone label of that node, or null
   /// @param remoteOverride the operator's choice for [#remote], or null for the default of the kind
-  /// @param hardware the disk, server or bucket whose loss takes a shard origin with it, as last
-  ///   known; null if unknown
+  /// @param hardware the disks, server or bucket whose loss takes the origin with it, as last known
+  ///   and as `OriginHardware` lists them; null if unknown
   /// @param storageClass the class that the origin belongs to
   public record OriginState(
       String id,

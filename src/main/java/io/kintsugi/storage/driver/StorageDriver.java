@@ -205,8 +205,9 @@ public interface StorageDriver extends AutoCloseable {
     return true;
   }
 
-  /// Names the server that provides a mounted root, as `OriginHardware` does, or returns null.
-  default @Nullable String mountServer() throws DriverException {
+  /// Lists the disks or the server behind a directory of this machine, as `OriginHardware` does.
+  /// Returns null for other roots.
+  default @Nullable String hardware(String node) throws DriverException {
     return null;
   }
 
@@ -304,6 +305,14 @@ public interface StorageDriver extends AutoCloseable {
   /// Like [#createReplacing], but only the owner has access, if the backend can create such a file.
   default ReplaceHandle createPrivateReplacing(String name, long sizeBytes) throws DriverException {
     return createReplacing(name, sizeBytes);
+  }
+
+  /// Like [#createDirectory], and [sets][#writeAttributes] the attributes. Even after a failure, a
+  /// new directory is not open to the users that they keep out.
+  default void createDirectoryWith(String directory, UserFileAttributes attributes)
+      throws DriverException {
+    createPrivateDirectory(directory);
+    writeAttributes(directory, attributes);
   }
 
   /// Like [#createDirectory], but only the owner has access, if the backend can create it that way.

@@ -17,6 +17,7 @@ const CONTROLS = Object.entries({
   'origin-disabled': 'enable-origins',
   'origin-': 'origins',
   'shared-device': 'origins',
+  'disks-unknown': 'origins',
   'pool-': 'plan',
   'class-': 'origins',
   'buckets-': 'buckets',

@@ -78,7 +78,7 @@ public class SafetyAssessmentTest {
 
   private static HealthSnapshot health(List<OriginState> origins) {
     var database = new DatabaseReport(null, null);
-    return new HealthSnapshot(List.of(), List.of(), origins, List.of(), database, null, null, null);
+    return new HealthSnapshot(List.of(), List.of(), origins, origins, database, null, null, null);
   }
 
   private static PoolRoom poolRoom(PoolCapacity capacity, List<Bucket> buckets) {
@@ -515,5 +515,26 @@ public class SafetyAssessmentTest {
             TestPools.of(TestPools.disk("a", 100, 99), TestPools.disk("b", 100, 99)), List.of());
     alerts = List.of(criticalAlert("StorageCapacityCritical"));
     assertThat(codes()).containsExactly("pool-full");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          disk md0 of n, disk sda of n      | disk md1 of n, disk sda of n | shared-device
+          disk md0 of n, disk sda of n      | disk md1 of n, disk sdb of n | ''
+          disk 0:9 of n, unknown disks of n | disk sda of n                | disks-unknown
+          disk 0:9 of n, unknown disks of n | disk sda of other            | ''
+          disk 0:9 of n, unknown disks of n | server nas                   | ''
+          """)
+  void originsThatShareADiskOrMayDoSoAreNotSafe(String first, String second, String expected) {
+    store(bucket("a", 2));
+    health =
+        health(
+            List.of(
+                TestPools.state("a", "a", 1, 1).withHardware(first),
+                TestPools.state("b", "b", 1, 1).withHardware(second)));
+    assertThat(String.join(" ", codes())).isEqualTo(expected);
   }
 }

@@ -7,6 +7,7 @@ import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
 import java.util.HashMap;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -43,5 +44,11 @@ class OriginHardwareTest {
   })
   void namesTheServerOfAMount(String type, String source, @Nullable String expected) {
     assertThat(OriginHardware.ofMount(new Mount(type, source, "/", ""))).isEqualTo(expected);
+  }
+
+  @Test
+  void mountNamesTheAddressThatItUses() {
+    var mount = new Mount("nfs4", "nas:/a", "/", "rw,clientaddr=10.0.0.9,addr=10.0.0.1");
+    assertThat(OriginHardware.ofMount(mount)).isEqualTo("server nas, server 10.0.0.1");
   }
 }

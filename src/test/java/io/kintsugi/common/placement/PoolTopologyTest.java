@@ -3,6 +3,7 @@ package io.kintsugi.common.placement;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.testing.TopologyFixture;
 import java.util.List;
@@ -53,5 +54,33 @@ class PoolTopologyTest {
 
     assertThat(topology.isConcentrated(1, List.of("a1", "cloud"))).isFalse();
     assertThat(topology.isConcentrated(1, List.of("a1", "a2"))).isTrue();
+  }
+
+  /// Gives each of the nodes `a`, `b`, ... one origin on this hardware.
+  private static List<OriginState> nodesOn(String... hardware) {
+    var pool = TopologyFixture.nodes(IntStream.range(0, hardware.length).map(_ -> 1).toArray());
+    return IntStream.range(0, pool.size())
+        .mapToObj(i -> pool.get(i).withHardware(hardware[i]))
+        .toList();
+  }
+
+  @Test
+  void nodesThatShareADiskAreOneGroup() {
+    var pool = nodesOn("a, shared", "b, shared", "c");
+
+    assertThat(PoolTopology.of(pool).isConcentrated(1, List.of("a1", "b1"))).isTrue();
+    assertThat(PoolTopology.defaultLayout(pool)).hasToString("1+1");
+    assertThat(PoolTopology.of(TopologyFixture.down(pool, "c")).forNewWrites().hasGroups())
+        .isFalse();
+  }
+
+  @Test
+  void clusterOnOneDiskKeepsItsLayoutButSurvivesNoDisk() {
+    var pool = nodesOn("a, shared", "b, shared", "c, shared");
+    var layout = PoolTopology.defaultLayout(pool);
+
+    assertThat(layout).hasToString("2+1");
+    assertThat(PoolTopology.of(pool).countSurvivedGroupLosses(layout)).isOne();
+    assertThat(PoolTopology.of(pool).countSurvivedLosses(layout)).isZero();
   }
 }

@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.e2e.support.NodeLogs;
 import io.kintsugi.e2e.support.NodeS3Client;
 import io.kintsugi.e2e.support.OutageSimulator;
+import io.kintsugi.e2e.support.RunningCluster;
 import io.kintsugi.e2e.support.RunningNode;
 import io.kintsugi.e2e.support.SimulatedHardware;
 import io.kintsugi.e2e.support.SmallDisks;
@@ -58,7 +59,8 @@ class FailureDomainIT {
       for (int disk = 1; disk <= diskCount; disk++) {
         addDirectories(disks, disk, random.nextInt(1, 4), random.nextInt(1, 3));
       }
-      addFolders(ssh, 2);
+      // Two names of one server.
+      addFolders(ssh, "127.0.0.1", "127.1");
       try (var node = start(disks, List.of())) {
         var buckets = new ArrayList<>(List.of("auto"));
         node.rest().put("/api/v1/buckets/auto", "{}");
@@ -70,6 +72,8 @@ class FailureDomainIT {
         fill(node, buckets);
         node.rest().awaitFullRedundancy();
         int claimed = awaitClaim(node, seed % 2 == 1 ? 1 : 2);
+        assertThat(node.rest().get("/api/v1/durability").path("shared_devices").toString())
+            .contains("box-0, box-1 share the server");
         var hardware = node.rest().get("/api/v1/origins").findValuesAsText("hardware");
 
         var victims = new ArrayList<>(IntStream.rangeClosed(SERVER, diskCount).boxed().toList());
@@ -128,6 +132,27 @@ class FailureDomainIT {
     }
   }
 
+  @Test
+  void clusterOnOneDiskWorksButIsNotCalledSafe() throws Exception {
+    try (var cluster =
+        new RunningCluster(temp)
+            .withJvmOptions(List.of(SimulatedHardware.OFF))
+            .start(2, "n1", "n2")) {
+      cluster.awaitOriginsUp(4);
+      var node = cluster.node("n1");
+      node.rest().put("/api/v1/buckets/auto", "{}");
+      fill(node, List.of("auto"));
+
+      await()
+          .atMost(TIMEOUT)
+          .untilAsserted(() ->
+              assertThat(safety(node).findValuesAsText("code"))
+                  .contains("shared-device")
+                  .doesNotContain("objects-concentrated"));
+      assertReadable(cluster.node("n2"), List.of("auto"));
+    }
+  }
+
   private void addDirectories(SmallDisks disks, int disk, int count, int priority)
       throws IOException {
     for (int i = 0; i < count; i++) {
@@ -138,14 +163,15 @@ class FailureDomainIT {
     }
   }
 
-  private void addFolders(SshServer ssh, int count) throws IOException {
-    for (int i = 0; i < count; i++) {
+  private void addFolders(SshServer ssh, String... hosts) throws IOException {
+    var knownHost = Files.readString(ssh.file("known_hosts"));
+    for (int i = 0; i < hosts.length; i++) {
       config.append(
           """
           [[origins]]
           id = 'box-%d'
           kind = 'sftp'
-          host = '127.0.0.1'
+          host = '%s'
           port = %d
           user = '%s'
           path = '%s'
@@ -154,11 +180,13 @@ class FailureDomainIT {
           """
               .formatted(
                   i,
+                  hosts[i],
                   ssh.port(),
                   SshServer.USER,
                   Files.createDirectory(ssh.data().resolve("f" + i)),
                   ssh.file("user"),
-                  ssh.file("known_hosts")));
+                  Files.writeString(
+                      temp.resolve("hosts" + i), knownHost.replace("127.0.0.1", hosts[i]))));
     }
   }
 

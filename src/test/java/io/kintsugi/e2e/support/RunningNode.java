@@ -270,7 +270,7 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
   private static List<String> command(List<String> flags, String... jvmOptions) {
     var options = new ArrayList<>(List.of(jvmOptions));
     if (SimulatedHardware.isEnabled() || flags.contains("--cluster-address")) {
-      options.add(SimulatedHardware.JVM_OPTION);
+      options.addFirst(SimulatedHardware.JVM_OPTION);
     }
     var command = new ArrayList<String>();
     if (flags.contains(LAUNCHER)) {

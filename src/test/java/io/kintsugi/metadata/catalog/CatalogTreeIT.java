@@ -373,6 +373,13 @@ class CatalogTreeIT {
     assertThat(recordMount("sata", "server:new\nserver:1")).isEqualTo("server:new\nserver:1");
   }
 
+  @Test
+  void recordedPoolFollowsItsCapacity() {
+    for (var identity : List.of("pool", "capacity=1000\npool", "capacity=999\npool")) {
+      assertThat(recordMount("pool", identity)).isEqualTo(identity);
+    }
+  }
+
   private String recordMount(String identity) {
     return recordMount("usb", identity);
   }

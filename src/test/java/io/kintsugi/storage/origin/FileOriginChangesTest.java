@@ -509,4 +509,23 @@ class FileOriginChangesTest {
     disk.set("another\nsdb");
     assertThat(isListingComplete()).isFalse();
   }
+
+  @Test
+  void nestedPoolMayDriftInCapacityButNotLoseADisk() throws Exception {
+    var pool = new AtomicReference<>("pool");
+    fixture.start(root ->
+        new ForwardingDriver(new LocalDriver(root)) {
+          @Override
+          public Map<String, String> listMountPoints(Predicate<String> filter) {
+            return Map.of("usb", pool.get());
+          }
+        });
+    Files.createDirectory(files.resolve("usb"));
+    fixture.createFileOrigin(ID);
+    assertThat(isListingComplete()).isTrue();
+    for (int capacity : List.of(1000, 992, 984, 900, 984)) {
+      pool.set("capacity=" + capacity + "\npool");
+      assertThat(isListingComplete()).as(pool.get()).isEqualTo(capacity != 900);
+    }
+  }
 }

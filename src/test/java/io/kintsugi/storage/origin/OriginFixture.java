@@ -209,7 +209,14 @@ public final class OriginFixture {
                 .identities()
                 .forEach((path, id) ->
                     mounts.merge(
-                        path, id, (old, _) -> old.isEmpty() || id.endsWith("\n" + old) ? id : old));
+                        path,
+                        id,
+                        (old, _) ->
+                            old.isEmpty()
+                                    || id.endsWith("\n" + old)
+                                    || (old.startsWith("capacity=") && id.startsWith("capacity="))
+                                ? id
+                                : old));
             return Future.succeededFuture(new RecordedMounts(mounts));
           });
       bus.handle(

@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.rest.support;
 
+import io.kintsugi.common.placement.OriginHardware;
 import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.UnconfiguredOrigin;
 import io.kintsugi.contract.origin.HealthStatus;
@@ -204,7 +205,7 @@ public final class PoolJsonMapper {
         .put("path", origin.path())
         .put("domain", origin.domain())
         .put("device", origin.device())
-        .put("hardware", origin.hardware())
+        .put("hardware", OriginHardware.describe(origin.hardware()))
         .put("storage_class", origin.storageClass())
         .put("node", origin.node())
         .put("zone", origin.zone())

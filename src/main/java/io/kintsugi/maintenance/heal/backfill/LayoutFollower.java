@@ -3,6 +3,7 @@ package io.kintsugi.maintenance.heal.backfill;
 import io.kintsugi.common.capacity.ClassCapacitiesLoader;
 import io.kintsugi.common.capacity.LayoutAdvisor;
 import io.kintsugi.common.capacity.PoolCapacity;
+import io.kintsugi.common.placement.FailureDomains;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
@@ -62,7 +63,9 @@ final class LayoutFollower {
 
   /// @param currentOutage whether an origin is down or has only just returned
   void observe(List<OriginState> origins, boolean currentOutage) {
-    var current = origins.stream().map(LayoutFollower::describe).collect(Collectors.toSet());
+    var domains = FailureDomains.of(origins);
+    var current =
+        origins.stream().map(origin -> describe(origin, domains)).collect(Collectors.toSet());
     if (!current.equals(pool) || currentOutage != outage) {
       pool = current;
       outage = currentOutage;
@@ -77,12 +80,12 @@ final class LayoutFollower {
     generation++;
   }
 
-  private static String describe(OriginState origin) {
+  private static String describe(OriginState origin, FailureDomains domains) {
     return "%s %s %s %s %s %s %s %s"
         .formatted(
             origin.id(),
             origin.domain(),
-            origin.hardware(),
+            domains.nameOf(origin),
             origin.canFlush(),
             origin.attachedNode(),
             origin.zone(),

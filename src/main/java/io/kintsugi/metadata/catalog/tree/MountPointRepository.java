@@ -11,7 +11,8 @@ import java.util.Map;
 /// Stores the mount points that were seen below the roots of file origins, in a journaled table.
 final class MountPointRepository {
   /// Keeps a known identity, unless the new one only puts a line before it. That of a file server's
-  /// disk changes over time, and is replaced by one that shares a line with it.
+  /// disk changes over time, and is replaced by one that shares a line with it. The caller judges
+  /// whether the capacity of a pool has only drifted.
   private static final String RECORD =
       """
       WITH saved AS (
@@ -21,6 +22,7 @@ final class MountPointRepository {
           SET identity = CASE
             WHEN $3 OR m.identity = ''
               OR right(excluded.identity, length(m.identity) + 1) = chr(10) || m.identity
+              OR starts_with(m.identity, 'capacity=') AND starts_with(excluded.identity, 'capacity=')
               OR starts_with(m.identity, 'server:')
                 AND string_to_array(m.identity, chr(10)) && string_to_array(excluded.identity, chr(10))
             THEN excluded.identity ELSE m.identity END

@@ -92,17 +92,19 @@ final class FileSystemIdentity {
     if (holder == null || !holder.device().equals(BlockDevices.numberOf(device()))) {
       return Optional.empty();
     }
-    var pool = MergerfsPools.findKey(holder, realPath, table);
-    if (pool.isPresent()) {
-      return pool;
-    }
     boolean onDisk = !holder.device().startsWith("0:");
-    return lastingKey(
-        holder,
-        realPath,
-        inode(),
-        onDisk ? findUuid(device(), BY_UUID) : Optional.empty(),
-        onDisk ? FileStatus.findBirthTime(directory.path()) : Optional.empty());
+    var key = MergerfsPools.findKey(holder, realPath, table);
+    if (key.isEmpty()) {
+      key =
+          lastingKey(
+              holder,
+              realPath,
+              inode(),
+              onDisk ? findUuid(device(), BY_UUID) : Optional.empty(),
+              onDisk ? FileStatus.findBirthTime(directory.path()) : Optional.empty());
+    }
+    var prefix = MergerfsPools.findCapacity(holder, table).map(each -> each + " ").orElse("");
+    return key.map(prefix::concat);
   }
 
   /// A file system without a disk is known by its source, and a disk by its UUID. A container sees

@@ -11,7 +11,6 @@ import static java.nio.file.StandardOpenOption.WRITE;
 import io.kintsugi.common.filesystem.MountCheck;
 import io.kintsugi.common.filesystem.MountTable;
 import io.kintsugi.common.filesystem.RealPaths;
-import io.kintsugi.common.placement.OriginHardware;
 import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.storage.driver.DirectoryWalker;
 import io.kintsugi.storage.driver.DriverError;
@@ -42,7 +41,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
@@ -165,14 +163,8 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   }
 
   @Override
-  public @Nullable String mountServer() throws DriverException {
-    var holder =
-        ErrnoMapper.callIo(
-            "",
-            () ->
-                Optional.ofNullable(
-                    MountTable.findHolder(root.toRealPath(), MountTable.entries())));
-    return holder.map(entry -> OriginHardware.ofMount(entry.mount())).orElse(null);
+  public String hardware(String node) throws DriverException {
+    return callOnAnyRoot(handle -> HardwareProbe.ofDirectory(handle.path(), node));
   }
 
   String identityKey(FileSystemIdentity identity) throws IOException {

@@ -35,10 +35,10 @@ final class MountIdentity {
             .anyMatch(entry -> mountPoint.startsWith(entry.mountPoint()) && !isLocal(entry));
     if (mayHang) {
       var uuid = FileSystemIdentity.findUuidOfSource(mount);
-      return join(
+      var key =
           uuid.map(id -> "fs=" + id + ",path=" + mount.root())
-              .or(() -> MergerfsPools.findKey(visible, mountPoint, table)),
-          source);
+              .or(() -> MergerfsPools.findKey(visible, mountPoint, table));
+      return join(MergerfsPools.findCapacity(visible, table), join(key, source));
     }
     if (!Files.isDirectory(mountPoint)) {
       return UNKNOWN;

@@ -20,6 +20,7 @@ import io.kintsugi.storage.driver.ListingPageBuilder;
 import io.kintsugi.storage.driver.LoginGate;
 import io.kintsugi.storage.driver.ShardOriginFiles;
 import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.driver.TempFileCleanup;
 import io.kintsugi.storage.driver.TempFileNames;
 import io.kintsugi.storage.driver.support.AtomicFileWriter;
 import io.kintsugi.storage.driver.support.BlockingBackoff;
@@ -251,6 +252,45 @@ public final class SmbDriver implements StorageDriver {
         directory,
         share -> {
           entries.createDirectory(share, directory);
+          return true;
+        });
+  }
+
+  /// A new directory has the share's default permissions, so it gets its name only after its own.
+  @Override
+  public void createDirectoryWith(String directory, UserFileAttributes attributes)
+      throws DriverException {
+    requireNoConflict(directory);
+    if (!isDirectory(directory)) {
+      var tempName = TempFileNames.newSibling(directory);
+      try {
+        createDirectory(tempName);
+        writeAttributes(tempName, attributes);
+        renameDirectory(tempName, directory);
+        return;
+      } catch (DriverException e) {
+        try {
+          TempFileCleanup.remove(this, tempName);
+        } catch (DriverException cleanup) {
+          e.addSuppressed(cleanup);
+        }
+        // Another writer may have been faster.
+        if (!isDirectory(directory)) {
+          throw e;
+        }
+      }
+    }
+    writeAttributes(directory, attributes);
+  }
+
+  private void renameDirectory(String from, String to) throws DriverException {
+    callOnce(
+        to,
+        share -> {
+          try (var handle =
+              SmbDirectoryLister.open(share, path(share, from), EnumSet.of(AccessMask.DELETE))) {
+            handle.rename(path(share, to), false);
+          }
           return true;
         });
   }

@@ -1,6 +1,7 @@
 package io.kintsugi.storage.origin.health;
 
 import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.SizedIdentity;
 import io.kintsugi.storage.driver.StorageDriver;
 import java.util.List;
 
@@ -34,6 +35,9 @@ public record RootIdentity(String key, List<String> lastingKeys) {
   }
 
   private static boolean contains(String stored, String key) {
-    return stored.equals(key) || ("\n" + stored + "\n").contains("\n" + key + "\n");
+    var known = SizedIdentity.parse(stored);
+    var found = SizedIdentity.parse(key);
+    return known.acceptsCapacityOf(found)
+        && ("\n" + known.key() + "\n").contains("\n" + found.key() + "\n");
   }
 }

@@ -348,7 +348,8 @@ public final class OriginInitializer {
         () -> {
           long startNanos = env.nanos();
           var result =
-              ShardOriginProbeResult.probe(driver, attempt.cluster().clusterId(), markerDecoder);
+              ShardOriginProbeResult.probe(
+                  driver, env.node(), attempt.cluster().clusterId(), markerDecoder);
           if (result.isAnswered()) {
             liveConfig.recordProbeDuration(env.nanos() - startNanos);
           }
@@ -356,7 +357,7 @@ public final class OriginInitializer {
                   instanceof Observation.MarkerFound(OriginMarker.Decoded.Unreadable _)
               && keyState.restoreTornMarker()) {
             return ShardOriginProbeResult.probe(
-                driver, attempt.cluster().clusterId(), markerDecoder);
+                driver, env.node(), attempt.cluster().clusterId(), markerDecoder);
           }
           // The files of an encrypted origin do not show which store they belong to.
           return result.observation().equals(ONLY_DATA) && keyState.hasForeignSpare()

@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 /// @param space null if unknown
 /// @param hasObjects whether the `objects` directory exists
 /// @param device the device that stores the root, or null if unknown
-/// @param mountServer the server that provides a mounted root, or null
+/// @param hardware see [StorageDriver#hardware]
 public record ShardOriginProbeResult(
     StorageDriver.@Nullable Identity identity,
     Observation observation,
@@ -31,7 +31,7 @@ public record ShardOriginProbeResult(
     boolean writable,
     boolean hasObjects,
     @Nullable String device,
-    @Nullable String mountServer,
+    @Nullable String hardware,
     boolean canFlush) {
   private static final Set<String> DATA_DIRECTORIES =
       Set.of(StoragePaths.OBJECTS, PackName.DIRECTORY, "journal");
@@ -56,13 +56,16 @@ public record ShardOriginProbeResult(
 
   ShardOriginProbeResult withObservation(Observation other) {
     return new ShardOriginProbeResult(
-        identity, other, space, writable, hasObjects, device, mountServer, canFlush);
+        identity, other, space, writable, hasObjects, device, hardware, canFlush);
   }
 
   /// Probes the origin. Blocks.
   public static ShardOriginProbeResult probe(
-      StorageDriver driver, String clusterId, Function<byte[], Observation> markerDecoder) {
-    var result = probeRoot(driver, clusterId, markerDecoder);
+      StorageDriver driver,
+      String node,
+      String clusterId,
+      Function<byte[], Observation> markerDecoder) {
+    var result = probeRoot(driver, node, clusterId, markerDecoder);
     boolean unmarked =
         result.observation instanceof Observation.RootMissing
             || result.observation instanceof Observation.MarkerMissing;
@@ -71,7 +74,10 @@ public record ShardOriginProbeResult(
   }
 
   private static ShardOriginProbeResult probeRoot(
-      StorageDriver driver, String clusterId, Function<byte[], Observation> markerDecoder) {
+      StorageDriver driver,
+      String node,
+      String clusterId,
+      Function<byte[], Observation> markerDecoder) {
     try {
       var identity = driver.identity();
       var observation = readMarker(driver, markerDecoder);
@@ -82,17 +88,14 @@ public record ShardOriginProbeResult(
       }
       boolean hasObjects = hasMarker && driver.hasDirectory(StoragePaths.OBJECTS);
       boolean writable = driver.isWritable(hasObjects ? StoragePaths.OBJECTS : "");
-      var device = driver.device();
-      // Linux gives network file systems the major number 0.
-      var server = device != null && device.startsWith("0:") ? driver.mountServer() : null;
       return new ShardOriginProbeResult(
           identity,
           observation,
           driver.space(),
           writable,
           hasObjects,
-          device,
-          server,
+          driver.device(),
+          driver.hardware(node),
           driver.canFlush());
     } catch (DriverException e) {
       return switch (e.error()) {

@@ -5,6 +5,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.Pure;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -22,7 +23,7 @@ final class HardwareTracker {
 
   private final Map<String, String> lastSeen = new HashMap<>();
 
-  /// Takes over what an earlier process, or another node, has seen.
+  /// Takes over what was seen elsewhere, such as by an earlier process or another node.
   void restore(String originId, @Nullable String hardware) {
     if (hardware != null) {
       lastSeen.put(originId, hardware);
@@ -43,11 +44,11 @@ final class HardwareTracker {
   /// and all others share one disk, it is assumed to be another directory of that disk.
   ///
   /// @param origins the states that their hosts report
-  Map<String, String> update(List<OriginState> origins, String node) {
+  Map<String, String> update(List<OriginState> origins) {
     var present = new HashMap<String, String>();
     var probed = new HashMap<String, String>();
     for (var origin : origins) {
-      var hardware = findHardware(origin, node);
+      var hardware = origin.hardware();
       if (hardware != null) {
         (origin.owned() ? present : probed).put(origin.id(), hardware);
       }
@@ -70,27 +71,33 @@ final class HardwareTracker {
     return result;
   }
 
-  private static @Nullable String findHardware(OriginState origin, String node) {
-    var device = origin.device();
-    return origin.hardware() != null || device == null
-        ? origin.hardware()
-        : OriginHardware.ofDisk(device, node);
-  }
-
   private void followRenames(Map<String, String> present, Collection<String> absent) {
     var renames = new HashMap<String, String>();
+    var kept = new HashSet<String>();
+    var taken = new HashSet<String>();
     present.forEach((id, current) -> {
       var previous = lastSeen.get(id);
       if (previous != null) {
+        var name = OriginHardware.nameOf(previous);
         // A name stays if any origin is still found under it; the others have moved.
-        renames.merge(previous, current, (one, other) -> one.equals(previous) ? one : other);
+        renames.merge(
+            previous,
+            current,
+            (one, other) -> OriginHardware.nameOf(one).equals(name) ? one : other);
+        var before = OriginHardware.partsOf(previous);
+        OriginHardware.partsOf(current)
+            .forEach(part -> (before.contains(part) ? kept : taken).add(part));
       }
     });
+    taken.removeAll(kept);
     for (var id : absent) {
-      lastSeen.computeIfPresent(
-          id,
-          (_, name) ->
-              renames.getOrDefault(name, renames.containsValue(name) ? FORMER + name : name));
+      lastSeen.computeIfPresent(id, (_, last) -> renames.getOrDefault(last, avoid(taken, last)));
     }
+  }
+
+  private static String avoid(Set<String> taken, String hardware) {
+    return OriginHardware.join(
+        OriginHardware.partsOf(hardware).stream()
+            .map(part -> taken.contains(part) ? FORMER + part : part));
   }
 }

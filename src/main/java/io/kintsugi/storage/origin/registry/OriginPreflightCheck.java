@@ -252,6 +252,7 @@ public final class OriginPreflightCheck {
               .run(() ->
                   ShardOriginProbeResult.probe(
                       driver,
+                      env.node(),
                       clusterId,
                       bytes ->
                           new Observation.MarkerFound(OriginMarker.decode(bytes, clusterId, keys))))

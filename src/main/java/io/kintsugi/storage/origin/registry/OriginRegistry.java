@@ -28,6 +28,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.driver.local.HardwareProbe;
 import io.kintsugi.storage.origin.config.CredentialCipher;
 import io.kintsugi.storage.origin.config.CredentialReferenceCheck;
 import io.kintsugi.storage.origin.config.DriverFactory;
@@ -101,6 +102,7 @@ public final class OriginRegistry {
   private final OriginLocationGuard guard;
   private final StorageClassCache storageClasses;
   private final HardwareTracker hardware = new HardwareTracker();
+  private final ServerAddresses servers;
 
   /// For tests, in which directories and loopback ports stand in for disks and servers.
   private final boolean simulatesHardware = Boolean.getBoolean("kintsugi.test.simulatedHardware");
@@ -126,7 +128,7 @@ public final class OriginRegistry {
     this.cipher = new CredentialCipher(keys);
     this.hostFactory = hostFactory;
     this.guard = new OriginLocationGuard(config.access());
-    storageClasses = new StorageClassCache(env, this::onClassesChanged);
+    storageClasses = new StorageClassCache(env, this::refreshIfInUse);
     this.onStateChanged =
         () -> {
           refreshKnownOrigins();
@@ -134,6 +136,11 @@ public final class OriginRegistry {
           refreshHardware();
           onStateChanged.run();
         };
+    servers =
+        new ServerAddresses(
+            host -> vertx.executeBlocking(() -> HardwareProbe.ofHost(host), false),
+            env::nanos,
+            this::refreshIfInUse);
   }
 
   public StorageClasses storageClasses() {
@@ -144,7 +151,7 @@ public final class OriginRegistry {
     return storageClasses.reload();
   }
 
-  private void onClassesChanged() {
+  private void refreshIfInUse() {
     if (!entries.isEmpty()) {
       onStateChanged.run();
     }
@@ -170,19 +177,41 @@ public final class OriginRegistry {
     var mounted = new ArrayList<OriginRegistryEntry>();
     for (var entry : entries.values()) {
       var definition = entry.effectiveDefinition();
+      var id = definition.id();
       var remote = OriginHardware.ofRemote(definition);
-      if (definition.holdsFiles()) {
-        entry.setHardware(remote == null ? entry.reportedHardware() : remote);
-      } else if (remote == null && entry.isHostedHere()) {
-        mounted.add(entry);
+      if (remote != null) {
+        // The owner's addresses count, so that all nodes agree.
+        entry.setHardware(
+            entry.isHostedHere() && definition.enabled()
+                ? addAddresses(id, remote)
+                : ServerAddresses.recall(remote, hardware.lastSeen(id)));
+      } else if (!entry.isHostedHere()) {
+        var lastSeen = hardware.lastSeen(id);
+        entry.setHardware(
+            lastSeen == null && definition.holdsFiles() ? entry.reportedHardware() : lastSeen);
+      } else if (definition.holdsFiles()) {
+        var reported = entry.reportedHardware();
+        entry.setHardware(reported == null ? null : addAddresses(id, reported));
       } else {
-        entry.setHardware(remote == null ? hardware.lastSeen(definition.id()) : remote);
+        mounted.add(entry);
       }
     }
-    var found =
-        hardware.update(
-            mounted.stream().map(OriginRegistryEntry::probedState).toList(), env.node());
+    var found = hardware.update(mounted.stream().map(this::probedStateOf).toList());
     mounted.forEach(entry -> entry.setHardware(found.get(entry.definition().id())));
+  }
+
+  private String addAddresses(String originId, String named) {
+    var complete = servers.complete(named, hardware.lastSeen(originId));
+    hardware.restore(originId, complete);
+    return complete;
+  }
+
+  private OriginState probedStateOf(OriginRegistryEntry entry) {
+    var state = entry.probedState();
+    var named = state.hardware();
+    return named == null
+        ? state
+        : state.withHardware(servers.complete(named, hardware.lastSeen(state.id())));
   }
 
   public Map<String, OriginDefinition> shardDefinitions() {

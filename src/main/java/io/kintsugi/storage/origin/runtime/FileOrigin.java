@@ -3,7 +3,6 @@ package io.kintsugi.storage.origin.runtime;
 import static io.kintsugi.contract.tree.CatalogTreeContract.GET_FILE_ROOT;
 import static io.kintsugi.contract.tree.CatalogTreeContract.SAVE_FILE_ROOT;
 
-import io.kintsugi.common.placement.OriginHardware;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.CheckLeaseEpoch;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.OwnedOrigin;
@@ -252,19 +251,10 @@ public final class FileOrigin extends AbstractOrigin {
         && FileOriginProbeResult.classify(result, expectedRoot) == MarkerState.OURS) {
       // The driver may still expect the device number of an earlier mount.
       driver.expectRoot(new StorageDriver.Identity(identity.key()));
-      hardware = findHardware();
+      hardware = driver.hardware(env.node());
       overwrites.recover();
     }
     return result;
-  }
-
-  private @Nullable String findHardware() throws DriverException {
-    var device = driver.device();
-    if (device == null) {
-      return null;
-    }
-    var server = device.startsWith("0:") ? driver.mountServer() : null;
-    return server == null ? OriginHardware.ofDisk(device, env.node()) : server;
   }
 
   private Future<FileOriginProbeResult> probe() {

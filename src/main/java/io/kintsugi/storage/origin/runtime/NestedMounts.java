@@ -8,6 +8,7 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.SizedIdentity;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.support.PathValidator;
 import io.kintsugi.storage.origin.io.IoTask;
@@ -76,11 +77,10 @@ public final class NestedMounts {
     if (kind == OriginKind.S3) {
       return Future.succeededFuture(List.of());
     }
-    return listMounted()
+    return (loaded ? Future.<Void>succeededFuture() : record(Map.of(), false))
+        .compose(_ -> listMounted())
         .compose(mounted ->
-            (loaded && mounted.entrySet().stream().allMatch(this::isRecorded)
-                    ? Future.<Void>succeededFuture()
-                    : record(mounted, false))
+            recordChanged(mounted)
                 .compose(_ -> checkAsync(List.copyOf(missingOnServer), this::checkOnServer))
                 .compose(_ -> checkAsync(List.copyOf(uncovered.paths()), uncovered::check))
                 .map(_ -> listMissing(mounted)));
@@ -260,11 +260,25 @@ public final class NestedMounts {
         : Future.succeededFuture(Map.of());
   }
 
+  private Future<Void> recordChanged(Map<String, String> mounted) {
+    var changed = new HashMap<>(mounted);
+    changed.entrySet().removeIf(this::isRecorded);
+    return changed.isEmpty() ? Future.succeededFuture() : record(changed, false);
+  }
+
   private boolean isRecorded(Map.Entry<String, String> mount) {
     var known = recorded.get(mount.getKey());
+    var found = mount.getValue();
     return known != null
-        && (!known.isEmpty() || mount.getValue().isEmpty())
-        && !mount.getValue().endsWith("\n" + known);
+        && (!known.isEmpty() || found.isEmpty())
+        && !found.endsWith("\n" + known)
+        && !hasDrifted(SizedIdentity.parse(known), SizedIdentity.parse(found));
+  }
+
+  private static boolean hasDrifted(SizedIdentity known, SizedIdentity found) {
+    return !found.equals(known)
+        && found.key().equals(known.key())
+        && known.acceptsCapacityOf(found);
   }
 
   private boolean isMissing(String mountPoint, Map<String, String> mounted) {
@@ -275,7 +289,9 @@ public final class NestedMounts {
 
   /// Compares the first recorded line, which is the one that lasts if there are two.
   private static boolean isSame(String known, String found) {
-    return found.equals(known) || found.lines().anyMatch(known.split("\n", -1)[0]::equals);
+    var sized = SizedIdentity.parse(known);
+    return sized.acceptsCapacityOf(SizedIdentity.parse(found))
+        && found.lines().anyMatch(sized.key().split("\n", -1)[0]::equals);
   }
 
   public boolean isEmpty() {

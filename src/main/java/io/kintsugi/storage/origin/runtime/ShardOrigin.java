@@ -455,7 +455,7 @@ public final class ShardOrigin extends AbstractOrigin {
             flags,
             probe == null ? null : probe.device(),
             keyState.isEncrypted())
-        .withHardware(probe == null ? null : probe.mountServer());
+        .withHardware(probe == null ? null : probe.hardware());
   }
 
   private boolean isWritable() {

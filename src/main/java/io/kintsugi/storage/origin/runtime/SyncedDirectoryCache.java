@@ -32,10 +32,9 @@ public final class SyncedDirectoryCache {
     synced.remove(directory);
     if (attributes == null) {
       driver.createDirectory(directory);
-      return;
+    } else {
+      driver.createDirectoryWith(directory, attributes.forDirectory());
     }
-    driver.createPrivateDirectory(directory);
-    driver.writeAttributes(directory, attributes.forDirectory());
   }
 
   /// Makes every directory on the path durable. Blocks.

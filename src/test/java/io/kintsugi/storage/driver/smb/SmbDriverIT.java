@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.core.Secret;
 import io.kintsugi.storage.driver.CountingTcpProxy;
 import io.kintsugi.storage.driver.DirectoryWalker;
@@ -25,6 +26,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
 import java.util.Set;
@@ -138,6 +140,26 @@ class SmbDriverIT extends DriverConformance {
       file.read(ByteBuffer.allocate(1), 0);
       await().until(() -> proxy.bytes() > 2 << 20);
     }
+  }
+
+  @Test
+  void directoryGetsItsNameOnlyAfterItsPermissions() throws Exception {
+    driver.createRoot();
+    var failing =
+        new UserFileAttributes(0700, null, null, Map.of(UserFileAttributes.SMB_DESCRIPTOR, "AA=="));
+    assertThatThrownBy(() -> driver.createDirectoryWith("home", failing))
+        .isInstanceOf(DriverException.class);
+    assertThat(localRoot()).isEmptyDirectory();
+
+    for (int attempt = 0; attempt < 2; attempt++) {
+      driver.createDirectoryWith("home", UserFileAttributes.OWNER_ONLY.forDirectory());
+      assertThat(driver.list("")).containsExactly("home");
+      assertThat(Objects.requireNonNull(driver.readAttributes("home")).mode()).isEqualTo(0700);
+    }
+    driver.createSmall("file", new byte[1]);
+    assertFailsWith(
+        DriverError.AlreadyExists.class,
+        () -> driver.createDirectoryWith("file", UserFileAttributes.OWNER_ONLY));
   }
 
   @Test

@@ -18,7 +18,7 @@ class HardwareTrackerTest {
       var origin = TopologyFixture.disk(Character.toString('a' + origins.size()), "n");
       origins.add(origin.withHardware(name.equals("-") ? null : name));
     }
-    return tracker.update(origins, "n");
+    return tracker.update(origins);
   }
 
   @Test
@@ -49,5 +49,17 @@ class HardwareTrackerTest {
     assertThat(see("sda", "-", "-")).containsOnlyKeys("a");
     assertThat(see("sda", "sda", "-")).containsEntry("c", "sda");
     assertThat(see("sda", "sda", "-", "sdb")).doesNotContainKey("c");
+  }
+
+  @Test
+  void absentVolumeKeepsOnlyTheDisksWhoseNamesWereNotTaken() {
+    see("md0, sda, sdb", "sda", "sdc");
+    assertThat(see("-", "sda", "sdb")).containsEntry("a", "md0, sda, former sdb");
+  }
+
+  @Test
+  void absentOriginFollowsItsDiskIntoAnotherBoot() {
+    see("sda, sda@1", "sda, sda@1", "sdb, sdb@1");
+    assertThat(see("sda, sda@2", "-", "sdb, sdb@2")).containsEntry("b", "sda, sda@2");
   }
 }
