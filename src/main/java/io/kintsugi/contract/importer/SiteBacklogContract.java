@@ -31,7 +31,10 @@ public final class SiteBacklogContract {
   public static final RpcMethod<GetBacklog, BacklogSummary> GET_BACKLOG =
       new RpcMethod<>("catalog.call.get-backlog.v1", GetBacklog.class, BacklogSummary.class);
 
-  /// The entries of one lane never wait for those of another, except for [#FULL].
+  public static final RpcMethod<FindGap, ReplicaGap> FIND_GAP =
+      new RpcMethod<>("catalog.call.find-gap.v1", FindGap.class, ReplicaGap.class);
+
+  /// The entries of one lane never wait for those of another, except for [#DELETED] and [#FULL].
   public enum BacklogLane implements LabeledEnum {
     /// The settings of a bucket. Without a name, the identities and the list of trees.
     SETTINGS,
@@ -39,6 +42,9 @@ public final class SiteBacklogContract {
     CHANGED,
     /// Such a key, once it has turned out to need a long transfer.
     LARGE,
+    /// Such a key, if it has only been deleted. It waits for the copies that were due when it got
+    /// here, since one of them may be its new name.
+    DELETED,
     /// A key that a comparison has found, or that keeps failing.
     FOUND,
     /// A key for which there was no room. While one fails, the keys of all other lanes wait.
@@ -135,6 +141,12 @@ public final class SiteBacklogContract {
   public record AdmitDeletions(String bucket, long maxKeys, long epoch) {}
 
   public record GetBacklog() {}
+
+  /// @param at null for any time
+  public record FindGap(String bucket, @Nullable Instant at) {}
+
+  /// A period in which keys of a bucket could not be copied. Both times are null if there was none.
+  public record ReplicaGap(@Nullable Instant since, @Nullable Instant until) {}
 
   /// The position and the backlog at one moment.
   ///

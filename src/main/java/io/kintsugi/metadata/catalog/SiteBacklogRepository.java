@@ -14,7 +14,9 @@ import io.kintsugi.contract.importer.SiteBacklogContract.BacklogEntry;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogItem;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogLane;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogSummary;
+import io.kintsugi.contract.importer.SiteBacklogContract.FindGap;
 import io.kintsugi.contract.importer.SiteBacklogContract.KeptRestriction;
+import io.kintsugi.contract.importer.SiteBacklogContract.ReplicaGap;
 import io.kintsugi.contract.importer.SiteBacklogContract.ResetBacklog;
 import io.kintsugi.contract.importer.SiteBacklogContract.TakeBacklog;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -31,6 +33,7 @@ import io.vertx.core.json.JsonObject;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
+import java.time.ZoneOffset;
 import java.util.List;
 import java.util.function.Function;
 
@@ -64,9 +67,16 @@ final class SiteBacklogRepository {
           since timestamptz, scan text, attempts int, issue text, delay bigint)),
       done AS (
         DELETE FROM site_backlog b USING o
-         WHERE b.id = o.id AND b.revision = o.revision AND o.delay IS NULL RETURNING b.id)
+         WHERE b.id = o.id AND b.revision = o.revision AND o.delay IS NULL RETURNING b.id),
+      gaps AS (
+        INSERT INTO site_gap AS g
+        SELECT bucket, min(b.since), now() FROM site_backlog b JOIN o USING (id)
+         WHERE b.issue IS NOT NULL AND o.issue IS NULL AND key <> '' GROUP BY bucket
+        ON CONFLICT (bucket) DO UPDATE SET since = least(g.since, excluded.since), until = now())
       UPDATE site_backlog b
-         SET lane = o.lane, since = o.since, attempts = o.attempts, issue = o.issue,
+         SET lane = CASE WHEN o.lane = 'deleted' AND b.revision <> o.revision THEN 'changed'
+                         ELSE o.lane END,
+             since = o.since, attempts = o.attempts, issue = o.issue,
              scan = CASE WHEN b.revision = o.revision THEN o.scan ELSE b.scan END,
              due = now() + CASE WHEN b.revision = o.revision THEN o.delay ELSE 0 END * interval '1ms'
         FROM o WHERE b.id = o.id AND b.id NOT IN (SELECT id FROM done)
@@ -110,7 +120,12 @@ final class SiteBacklogRepository {
                 WHERE bucket = b.bucket AND key = '' AND lane = 'comparison')) AS rule
         FROM json_each_text($1::text::json) l, LATERAL (
           SELECT * FROM site_backlog
-           WHERE lane = l.key AND due <= now() AND id <> ALL($2::bigint[])
+           WHERE lane = l.key AND id <> ALL($2::bigint[])
+             AND due <= CASE WHEN l.key = 'deleted' THEN least(now(), (
+               SELECT since - interval '1us' FROM site_backlog
+                WHERE lane IN ('changed', 'large', 'full') AND bucket <> ALL($3::text[])
+                  AND EXISTS (SELECT FROM site_backlog WHERE lane = 'deleted')
+                ORDER BY since LIMIT 1)) ELSE now() END
              AND bucket <> ALL($3::text[])
              AND (l.key IN ('full', 'settings', 'comparison') OR NOT EXISTS (
                SELECT FROM site_backlog
@@ -136,6 +151,10 @@ final class SiteBacklogRepository {
       "SELECT *, absence AS rule FROM site_backlog WHERE issue IS NOT NULL"
           + " ORDER BY lane <> 'comparison', lane <> 'full', key, bucket LIMIT 100";
 
+  private static final String FIND_GAP =
+      "SELECT min(since) AS since, max(until) AS until FROM site_gap"
+          + " WHERE bucket = $1 AND coalesce($2::timestamptz, until) BETWEEN since AND until";
+
   private final Database db;
 
   private SiteBacklogRepository(Database db) {
@@ -149,6 +168,7 @@ final class SiteBacklogRepository {
     dispatcher.handle(SiteBacklogContract.TAKE_BACKLOG, CHECK_FENCE, backlog::take);
     dispatcher.handle(SiteBacklogContract.ADMIT_DELETIONS, CHECK_FENCE, backlog::admit);
     dispatcher.handle(SiteBacklogContract.GET_BACKLOG, CHECK_FENCE, _ -> backlog.summarize());
+    dispatcher.handle(SiteBacklogContract.FIND_GAP, CHECK_FENCE, backlog::findGap);
   }
 
   private Future<EmptyResponse> reset(ResetBacklog request) {
@@ -219,6 +239,15 @@ final class SiteBacklogRepository {
     return write(
             request.epoch(), tx -> Database.run(tx, ADMIT, request.bucket(), request.maxKeys()))
         .map(new EmptyResponse());
+  }
+
+  private Future<ReplicaGap> findGap(FindGap request) {
+    var at = request.at();
+    return db.query(FIND_GAP, request.bucket(), at == null ? null : at.atOffset(ZoneOffset.UTC))
+        .map(rows -> rows.iterator().next())
+        .map(row ->
+            new ReplicaGap(
+                SqlRows.instantOrNull(row, "since"), SqlRows.instantOrNull(row, "until")));
   }
 
   private Future<BacklogSummary> summarize() {

@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertAll;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.e2e.support.NodeLogs;
 import io.kintsugi.e2e.support.NodeS3Client;
 import io.kintsugi.e2e.support.RunningSite;
@@ -15,6 +16,7 @@ import io.kintsugi.storage.driver.FaultyTcpProxy.FaultMode;
 import io.vertx.core.json.JsonObject;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.Executors;
 import java.util.stream.IntStream;
@@ -58,6 +60,7 @@ class ReplicaRestoreIT {
         this::restoreBucketThatItsApplicationHasCreatedAgain,
         this::restoreBucketThatWasRestoredHereBefore,
         this::restoreFromAPausedReplica,
+        this::restoreToATimeWhenAnObjectCouldNotBeCopied,
         this::changeAccessBeforeTheReplicaFollowsAgain,
         this::demoteDuringARestore);
   }
@@ -183,6 +186,32 @@ class ReplicaRestoreIT {
   }
 
   /// The primary still has versions that the replica has never seen.
+  private void restoreToATimeWhenAnObjectCouldNotBeCopied() throws Exception {
+    createVersionedBucket("sealed");
+    a.store().put("sealed", "plain", GOOD);
+    awaitReplica();
+    var key = new byte[32];
+    var base64 = Base64.getEncoder();
+    a.s3()
+        .putObject(
+            r ->
+                r.bucket("sealed")
+                    .key("secret")
+                    .sseCustomerAlgorithm("AES256")
+                    .sseCustomerKey(base64.encodeToString(key))
+                    .sseCustomerKeyMD5(base64.encodeToString(Digests.newDigest("MD5").digest(key))),
+            RequestBody.fromBytes(GOOD));
+    await().atMost(RunningSite.TIMEOUT).until(() -> b.status().toString().contains("SSE-C"));
+    var arguments = "sealed --to " + SoftDeleteAdmin.now();
+    List.of("plain", "secret").forEach(each -> destroy("sealed", each));
+    awaitReplica();
+
+    assertThatThrownBy(() -> restore(arguments))
+        .hasMessageContainingAll("SSE-C", "incomplete-copy");
+    assertThat(restore(arguments + " --accept-risk incomplete-copy")).contains("done: 1 restored");
+    assertReplicaFollowsAgain();
+  }
+
   private void restoreFromAPausedReplica() throws Exception {
     createVersionedBucket("drafts");
     a.store().put("drafts", "lost", GOOD);

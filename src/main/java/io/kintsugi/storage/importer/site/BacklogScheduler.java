@@ -52,6 +52,7 @@ final class BacklogScheduler {
           BacklogLane.SETTINGS, new Lane(4, 1),
           BacklogLane.CHANGED, new Lane(32, 4),
           BacklogLane.LARGE, new Lane(6, 1),
+          BacklogLane.DELETED, new Lane(32, 4),
           BacklogLane.FOUND, new Lane(24, 1),
           BacklogLane.FULL, new Lane(8, 1),
           BacklogLane.COMPARISON, new Lane(1, 1));
@@ -157,7 +158,7 @@ final class BacklogScheduler {
       case SETTINGS ->
           attempt(first, () -> applySettings(first).map(_ -> BacklogOutcomes.done(first, state)));
       case COMPARISON -> attempt(first, () -> compare(first, state));
-      case CHANGED, LARGE, FOUND, FULL ->
+      case CHANGED, LARGE, DELETED, FOUND, FULL ->
           laneOf(first)
               .reads()
               .run(() -> replica.run(() -> startKeys(entries, state)))

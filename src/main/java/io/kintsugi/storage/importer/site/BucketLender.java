@@ -19,6 +19,7 @@ import io.kintsugi.contract.importer.SiteBacklogContract.AbsenceRule;
 import io.kintsugi.contract.importer.SiteBacklogContract.AddBacklog;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogItem;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogLane;
+import io.kintsugi.contract.importer.SiteBacklogContract.FindGap;
 import io.kintsugi.contract.importer.SiteBucketContract;
 import io.kintsugi.contract.importer.SiteBucketContract.ListReplicaBuckets;
 import io.kintsugi.contract.importer.SiteBucketContract.ListSiteNames;
@@ -145,6 +146,7 @@ final class BucketLender {
           }
           var loan = new BucketLoan(order.id(), bucket, !isPaused(bucket), null);
           return requireOriginal(order)
+              .compose(_ -> requireNoGap(order).mapEmpty())
               .compose(_ ->
                   order.unacceptedLoss() == null
                       ? save(loan).map(pending(order, false))
@@ -177,6 +179,25 @@ final class BucketLender {
         "It may lack the ACLs, tags and policies that were set since %s, so objects may return without those restrictions."
             .formatted(since));
     return true;
+  }
+
+  /// A key that could not be copied holds the replica back only until the primary deletes it.
+  private Future<?> requireNoGap(RestoreOrder order) {
+    var request = order.request();
+    return bus.request(SiteBacklogContract.FIND_GAP, new FindGap(request.bucket(), request.to()))
+        .map(gap -> {
+          if (gap.since() != null && gap.until() != null) {
+            request
+                .accepted()
+                .require(
+                    Risk.INCOMPLETE_COPY,
+                    "Between %s and %s it could not copy some objects of the bucket, such as those with SSE-C. They would be missing, or return with earlier content."
+                        .formatted(
+                            gap.since().truncatedTo(ChronoUnit.SECONDS),
+                            gap.until().truncatedTo(ChronoUnit.SECONDS)));
+          }
+          return gap;
+        });
   }
 
   /// A name can have stood for several buckets, and for one of this site's own. The time selects

@@ -119,6 +119,11 @@ final class KeyApplier {
         && missing.stream().anyMatch(each -> each.sizeBytes() >= BucketContext.LARGE_BYTES)) {
       return Future.succeededFuture(BacklogOutcomes.moved(entry, BacklogLane.LARGE));
     }
+    if ((item.lane() == BacklogLane.CHANGED || item.lane() == BacklogLane.LARGE)
+        && missing.stream().allMatch(SourceVersion::isMarker)
+        && !(missing.isEmpty() && key.comparison().obsolete().isEmpty())) {
+      return Future.succeededFuture(BacklogOutcomes.moved(entry, BacklogLane.DELETED));
+    }
     return buckets
         .open(item.bucket())
         .compose(open ->

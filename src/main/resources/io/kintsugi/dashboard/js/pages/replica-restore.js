@@ -57,7 +57,7 @@ export function LatestReplicaRestore() {
         ['Objects', objects.join(', ') || 'None'],
         left.length > 0 && ['Left behind', `${left.join(' and ')}. The bucket's History on the replica offers other times.`],
         complete === false && ['History', 'The replica has not retained all that was deleted since that time, so objects may be missing.'],
-        restore.was_deleted && complete != null && ['Settings', 'The bucket is back without its Allow statements, ACL and lifecycle rules.'],
+        restore.was_deleted && complete != null && ['Settings', 'The bucket is back without its Allow statements, ACL, lifecycle rules and storage classes.'],
       ]} />
       <${Table} rows=${issues} columns=${ISSUE_COLUMNS} />
     <//>`;

@@ -26,6 +26,8 @@ import io.kintsugi.contract.importer.KeptVersionContract.KeptVersion;
 import io.kintsugi.contract.importer.KeptVersionContract.ListKept;
 import io.kintsugi.contract.importer.ReplicationContract.SiteProgress;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
+import io.kintsugi.contract.importer.SiteBacklogContract;
+import io.kintsugi.contract.importer.SiteBacklogContract.FindGap;
 import io.kintsugi.contract.importer.SiteBucketContract;
 import io.kintsugi.contract.importer.SiteBucketContract.ExportSiteBuckets;
 import io.kintsugi.contract.importer.SiteBucketContract.SiteBucket;
@@ -251,15 +253,15 @@ class SiteFollowerIT {
   private void lose(String keys, CursorState state) {
     change(() -> {
       nextState = state;
-      keys.chars()
-          .mapToObj(Character::toString)
-          .forEach(key -> {
-            primary.remove(key);
-            log.add(new DirtyKey(BUCKET, key, Instant.now()));
-          });
+      keys.chars().mapToObj(Character::toString).forEach(this::lose);
     });
     Awaitility.await()
         .until(() -> onLoop(() -> Future.succeededFuture(nextState == CursorState.VALID)));
+  }
+
+  private void lose(String key) {
+    primary.remove(key);
+    log.add(new DirtyKey(BUCKET, key, Instant.now()));
   }
 
   private void write(String key, long sizeBytes) {
@@ -451,6 +453,22 @@ class SiteFollowerIT {
   }
 
   @Test
+  void renamedKeyStaysUntilItsNewNameIsCopied() {
+    change(() -> {
+      write("slow", BucketContext.LARGE_BYTES);
+      lose("a");
+    });
+    awaitStatus(_ -> catalog.sql("SELECT count(*) FROM site_backlog WHERE lane = 'deleted'") == 1);
+
+    var later = Instant.now().plusSeconds(1);
+    awaitStatus(status -> Objects.requireNonNull(status.lastContact()).isAfter(later));
+    assertKeys("abcdefghijkl");
+
+    catalog.sql("DELETE FROM site_backlog WHERE key = 'slow'");
+    assertCaughtUp("bcdefghijkl", 0);
+  }
+
+  @Test
   void largeObjectOfTheFeedDoesNotWaitForThoseOfAComparison() {
     change(() -> {
       nextState = CursorState.TOO_OLD;
@@ -513,5 +531,10 @@ class SiteFollowerIT {
     lose("a", CursorState.VALID);
     assertCaughtUp("bcdefghijkl", 0);
     assertThat(onLoop(follower::status).completeUpTo()).isAfter(written);
+    assertThat(catalog.call(SiteBacklogContract.FIND_GAP, new FindGap(BUCKET, written)).until())
+        .isAfter(written);
+    assertThat(
+            catalog.call(SiteBacklogContract.FIND_GAP, new FindGap(BUCKET, Instant.now())).until())
+        .isNull();
   }
 }

@@ -82,7 +82,7 @@ final class ReplicaRestoreCommand extends Subcommand implements Callable<Integer
     if (restore.path("was_deleted").asBoolean() && restore.hasNonNull("history_complete")) {
       progressOut()
           .printf(
-              "The bucket is back as it was at %s, without its Allow statements, ACL and lifecycle rules.%n",
+              "The bucket is back as it was at %s, without its Allow statements, ACL, lifecycle rules and storage classes.%n",
               restore.path("to").asText());
     }
     return exitCodeFor(restore.path("state").asText().equals("done"));
