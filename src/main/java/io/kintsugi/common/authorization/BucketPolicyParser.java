@@ -92,13 +92,22 @@ public final class BucketPolicyParser {
   /// Returns a valid policy without its Allow statements, or nothing if it has no others.
   public static Optional<String> keepDenyStatements(String accessPolicy) {
     var root = (ObjectNode) readJson(accessPolicy);
-    var all = root.path("Statement");
-    var denials =
-        (all.isArray() ? all.valueStream() : Stream.of(all))
-            .filter(statement -> !statement.path("Effect").asText().equals("Allow"))
-            .toList();
+    var denials = statementsOf(root).filter(statement -> !isAllow(statement)).toList();
     root.putArray("Statement").addAll(denials);
     return denials.isEmpty() ? Optional.empty() : Optional.of(root.toString());
+  }
+
+  public static boolean hasAllowStatement(String accessPolicy) {
+    return statementsOf(readJson(accessPolicy)).anyMatch(BucketPolicyParser::isAllow);
+  }
+
+  private static Stream<JsonNode> statementsOf(JsonNode policy) {
+    var all = policy.path("Statement");
+    return all.isArray() ? all.valueStream() : Stream.of(all);
+  }
+
+  private static boolean isAllow(JsonNode statement) {
+    return statement.path("Effect").asText().equals("Allow");
   }
 
   /// Returns the resources that a valid policy names, without their ARN prefix, and the actions

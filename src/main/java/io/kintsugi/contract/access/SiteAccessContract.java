@@ -1,5 +1,7 @@
 package io.kintsugi.contract.access;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
@@ -63,9 +65,23 @@ public final class SiteAccessContract {
     }
   }
 
-  public record IdentitySet(List<SharedIdentity> identities) {
+  /// What a primary sends. A member that is missing is empty.
+  ///
+  /// @param externalUsers the people from a directory or an identity provider who have a quota
+  /// @param revocations the primary's stamp of the latest revocation of temporary keys, by
+  ///   `user/NAME` or `key/ACCESS_KEY`
+  public record IdentitySet(
+      List<SharedIdentity> identities,
+      List<SharedUser> externalUsers,
+      Map<String, Long> revocations) {
     public IdentitySet {
       identities = List.copyOf(identities);
+      externalUsers = List.copyOf(requireNonNullElse(externalUsers, List.of()));
+      revocations = Map.copyOf(requireNonNullElse(revocations, Map.of()));
+    }
+
+    public IdentitySet(List<SharedIdentity> identities) {
+      this(identities, List.of(), Map.of());
     }
   }
 
@@ -146,7 +162,8 @@ public final class SiteAccessContract {
 
   /// Explains the first few identities that were not copied.
   ///
-  /// @param changes the identities and quotas that have changed; a long one counts once per KiB
+  /// @param changes the identities, quotas and revocations that have changed; a long one counts
+  ///   once per KiB
   public record SkippedIdentities(List<String> notes, long changes) {
     public SkippedIdentities {
       notes = List.copyOf(notes);

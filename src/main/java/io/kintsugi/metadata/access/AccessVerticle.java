@@ -239,7 +239,7 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
           handleIdentities(
               bus, journal, handler, identities, keyWriter, new PromotionRecorder(provenance));
           var shared = new SharedIdentityRepository(env, issuer, lineage);
-          new SiteAccessHandler(env, db, issuer, shared, new KeyedSerialExecutor())
+          new SiteAccessHandler(env, db, issuer, shared, revocations, new KeyedSerialExecutor())
               .register(journal, handler, index);
           var limiter = new AuditLimiter(env, audit::replace);
           bus.handle(AccessContract.ADMIT_AUDIT_ENTRY, limiter::admit);

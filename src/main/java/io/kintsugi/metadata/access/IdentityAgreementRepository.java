@@ -15,8 +15,10 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /// Stores the [IdentityAgreement]s, and which identities a planned switch has left as this site's
-/// own.
+/// own. A [QuotaAgreement] is stored like one of them, under `quota/NAME`.
 record IdentityAgreementRepository(RuntimeEnvironment env, CredentialIssuer issuer) {
+  private static final String QUOTA = "quota/";
+
   private static final String SAVE =
       """
       INSERT INTO shared_identity (id, incarnation, rights, disabled_by)
@@ -71,11 +73,31 @@ record IdentityAgreementRepository(RuntimeEnvironment env, CredentialIssuer issu
         .put("rights", issuer.encrypt(purpose(id), String.join(",", agreement.rights())));
   }
 
-  /// Forgets the identities that neither site has.
+  Future<Map<String, QuotaAgreement>> readQuotas(IdentityTransaction tx, Collection<String> users) {
+    return read(tx, users.stream().map(user -> QUOTA + user).toList())
+        .map(found ->
+            found.entrySet().stream()
+                .filter(each -> !each.getValue().rights().isEmpty())
+                .collect(
+                    Collectors.toMap(
+                        each -> SharedIdentityPlan.nameOf(each.getKey()),
+                        each -> QuotaAgreement.parse(each.getValue().rights()))));
+  }
+
+  Future<?> saveQuotas(IdentityTransaction tx, Map<String, QuotaAgreement> byUser) {
+    var rows = new HashMap<String, IdentityAgreement>();
+    byUser.forEach((user, quota) ->
+        rows.put(QUOTA + user, new IdentityAgreement(null, quota.format(), DisabledBy.HERE)));
+    return save(tx, rows);
+  }
+
+  /// Forgets the identities that neither site has. A quota outlasts its user.
   Future<?> retain(IdentityTransaction tx, Collection<String> ids) {
     return tx.query(
-        "DELETE FROM shared_identity s WHERE NOT EXISTS (SELECT FROM unnest($1::text[]) k WHERE k = s.id)",
-        toArray(ids));
+        "DELETE FROM shared_identity s WHERE NOT id ^@ $2"
+            + " AND NOT EXISTS (SELECT FROM unnest($1::text[]) k WHERE k = s.id)",
+        toArray(ids),
+        QUOTA);
   }
 
   static Future<?> markOwn(IdentityTransaction tx) {

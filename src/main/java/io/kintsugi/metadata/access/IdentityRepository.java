@@ -39,20 +39,26 @@ record IdentityRepository(FeatureDatabase db, SiteReachResolver reach) {
       """
       WITH account AS (SELECT * FROM app_user LEFT JOIN identity_user USING (name) WHERE name = $1),
            named AS (SELECT unnest(groups) AS name FROM account),
-           joined AS (SELECT * FROM identity_group
-                       WHERE name = ANY (ARRAY(SELECT name FROM named) || $2::text[])
-                         AND CASE WHEN shared = 'received' AND name = ANY ($2) THEN NOT is_replica_site()
-                                  ELSE true END),
-           active AS (SELECT * FROM joined WHERE NOT disabled),
+           joined AS (SELECT *, CASE WHEN shared = 'received' AND name = ANY ($2) THEN is_replica_site()
+                                     ELSE false END AS denies_only
+                        FROM identity_group
+                       WHERE name = ANY (ARRAY(SELECT name FROM named) || $2::text[])),
+           active AS (SELECT * FROM joined WHERE NOT disabled AND NOT denies_only),
            attached AS (SELECT unnest(policies) AS name FROM account
                         UNION SELECT unnest(policies) FROM active),
            suspended AS (SELECT unnest(policies) AS name FROM joined
-                         EXCEPT SELECT name FROM attached)
+                         EXCEPT SELECT name FROM attached),
+           received_group AS (SELECT * FROM joined WHERE shared = 'received' AND NOT denies_only),
+           received AS (SELECT unnest(policies) AS name FROM received_group
+                        UNION SELECT name FROM attached JOIN identity_policy USING (name)
+                               WHERE shared = 'received')
       SELECT EXISTS (SELECT FROM account) AS found,
              (SELECT %s FROM account) AS spelling,
-             CASE WHEN 'received' IN (SELECT shared FROM joined UNION ALL
-                                      SELECT shared FROM attached JOIN identity_policy USING (name))
-                  THEN 'received' ELSE (SELECT shared FROM account) END AS shared,
+             (SELECT shared FROM account) AS shared,
+             EXISTS (TABLE received_group) OR EXISTS (TABLE received) AS uses_received,
+             ARRAY(SELECT name FROM received ORDER BY name) AS received_names,
+             ARRAY(SELECT document FROM received r LEFT JOIN identity_policy USING (name)
+                    ORDER BY r.name) AS received_documents,
              EXISTS (SELECT FROM account WHERE disabled) AS disabled,
              EXISTS (SELECT FROM named LEFT JOIN identity_group g USING (name)
                       WHERE g.disabled IS NULL) AS lacks_group,
@@ -109,8 +115,8 @@ record IdentityRepository(FeatureDatabase db, SiteReachResolver reach) {
   /// A group or policy that the user's row names can be missing after a partial restore. It may
   /// have held a Deny, so the user is then denied all data.
   ///
-  /// @param furtherGroups count as the user's; those that do not exist, or that a replica has
-  ///   received, are ignored
+  /// @param furtherGroups count as the user's; those that do not exist are ignored, and those that
+  ///   a replica has received only deny
   Future<UserRights> rightsOf(String user, List<String> furtherGroups) {
     return rightsOf(user, furtherGroups, SharingState.LOCAL);
   }
@@ -121,7 +127,20 @@ record IdentityRepository(FeatureDatabase db, SiteReachResolver reach) {
     }
     return db.query(SELECT_RIGHTS, user, IdentityTransaction.toArray(furtherGroups))
         .map(rows -> rows.iterator().next())
-        .compose(row -> reach.confine(toRights(row), SharingState.read(row), key));
+        .compose(row -> reach.confine(toRights(row), toSharingState(row), key));
+  }
+
+  /// A user counts as received if a received group or policy allows them something. If those only
+  /// deny, the user is shared, but has no rights other than those that this site has written.
+  private static SharingState toSharingState(Row row) {
+    var own = SharingState.read(row);
+    if (own == SharingState.RECEIVED || !row.getBoolean("uses_received")) {
+      return own;
+    }
+    return readDocuments(row, "received_names", "received_documents").stream()
+            .anyMatch(BucketPolicyParser::hasAllowStatement)
+        ? SharingState.RECEIVED
+        : SharingState.SENT;
   }
 
   /// Fails with `failure`. Tells the audit log and the trace if the user or the key is disabled.

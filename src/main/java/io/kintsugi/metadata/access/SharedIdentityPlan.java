@@ -8,6 +8,7 @@ import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.access.SiteAccessContract.IdentitySet;
 import io.kintsugi.contract.access.SiteAccessContract.SharedIdentity;
+import io.kintsugi.contract.access.SiteAccessContract.SharedUser;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.Pure;
@@ -24,6 +25,7 @@ import java.util.SequencedMap;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /// The changes that make a replica's shared identities equal to those of its untrusted primary.
 ///
@@ -48,6 +50,7 @@ record SharedIdentityPlan(
     Map<String, IdentityAgreement> agreed,
     List<String> notes) {
   static final int MAX_IDENTITIES = 20_000;
+  private static final int MAX_REVOCATIONS = 2 * MAX_IDENTITIES;
   static final String ADMIN = "user/" + Principal.ADMIN_USER;
 
   /// Gateways cache the text of all policies of a key, which a short list of names can multiply.
@@ -298,7 +301,25 @@ record SharedIdentityPlan(
         throw AccessValidator.invalid("identity", "number " + ids.size() + " is not valid");
       }
     }
+    var external = set.externalUsers();
+    if (external.size() > MAX_IDENTITIES
+        || !external.stream()
+            .allMatch(user -> isExternal(user.spelling()) && hasValidQuota(user))) {
+      throw AccessValidator.invalid("quotas", "are too many or not valid");
+    }
+    if (set.revocations().size() > MAX_REVOCATIONS) {
+      throw AccessValidator.invalid("revocations", "are too many");
+    }
     return set;
+  }
+
+  static boolean isExternal(@Nullable String name) {
+    return name != null && name.matches(Principal.EXTERNAL_NAME_SYNTAX);
+  }
+
+  private static boolean hasValidQuota(SharedUser user) {
+    return requireNonNullElse(user.maxBytes(), 1L) > 0
+        && requireNonNullElse(user.maxBuckets(), 1L) > 0;
   }
 
   private static boolean isValid(SharedIdentity identity) {
@@ -329,8 +350,7 @@ record SharedIdentityPlan(
             && !name.equals(UserRepository.ANONYMOUS_USER_ID)
             && AccessSyntax.toUserName(user.spelling()).equals(name)
             && user.spelling().chars().noneMatch(Character::isISOControl)
-            && requireNonNullElse(user.maxBytes(), 1L) > 0
-            && requireNonNullElse(user.maxBuckets(), 1L) > 0;
+            && hasValidQuota(user);
       }
       case KEY -> {
         var key = requireNonNull(identity.key());

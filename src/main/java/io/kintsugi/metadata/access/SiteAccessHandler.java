@@ -1,8 +1,6 @@
 package io.kintsugi.metadata.access;
 
-import static io.kintsugi.metadata.access.SharedIdentityPlan.nameOf;
 import static java.util.Objects.requireNonNull;
-import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.common.journal.JournaledWriter;
@@ -19,21 +17,15 @@ import io.kintsugi.contract.access.SiteAccessContract.IdentitySet;
 import io.kintsugi.contract.access.SiteAccessContract.IssueSiteKey;
 import io.kintsugi.contract.access.SiteAccessContract.RevokeSiteKey;
 import io.kintsugi.contract.access.SiteAccessContract.SharedIdentity;
-import io.kintsugi.contract.access.SiteAccessContract.SharedUser;
 import io.kintsugi.contract.access.SiteAccessContract.SiteKey;
 import io.kintsugi.contract.access.SiteAccessContract.SkippedIdentities;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.ListUserQuotas;
-import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
-import io.kintsugi.contract.catalog.CatalogContract.SetUserQuota;
-import io.kintsugi.contract.catalog.CatalogContract.UserQuota;
 import io.kintsugi.contract.catalog.CatalogContract.UserQuotaList;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.SequentialFutures;
-import io.kintsugi.metadata.access.SharedIdentityPlan.Kind;
 import io.kintsugi.metadata.access.SharedIdentityPlan.StoredIdentity;
 import io.vertx.core.Future;
 import java.util.ArrayList;
@@ -45,7 +37,6 @@ import java.util.SequencedMap;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /// Handles the calls of [SiteAccessContract].
 ///
@@ -55,8 +46,11 @@ record SiteAccessHandler(
     FeatureDatabase db,
     CredentialIssuer issuer,
     SharedIdentityRepository identities,
+    TemporaryKeyRevocations revocations,
     KeyedSerialExecutor exchanges) {
   private static final int MAX_NOTES = 20;
+
+  private record StoredSet(SharedIdentityPlan plan, int revocations) {}
 
   void register(JournaledWriter journal, AccessRequestHandler handler, CredentialIndex index) {
     var bus = env.bus();
@@ -126,6 +120,10 @@ record SiteAccessHandler(
     return new IdentityAgreementRepository(env, issuer);
   }
 
+  private SharedQuotas sharedQuotas() {
+    return new SharedQuotas(env, db, agreements());
+  }
+
   private static Future<EmptyResponse> deleteKey(IdentityTransaction tx) {
     return tx.query(
             "WITH ended AS (DELETE FROM credential WHERE starts_with(id, $1) RETURNING *) "
@@ -138,10 +136,33 @@ record SiteAccessHandler(
     return listQuotas()
         .compose(quotas ->
             IdentityTransaction.run(
-                db, tx -> identities.read(tx, quotas).compose(all -> export(tx, all, request))));
+                db,
+                tx ->
+                    identities
+                        .read(tx, quotas)
+                        .compose(all -> export(tx, all, request))
+                        .compose(sent -> toSet(tx, sent, quotas))));
   }
 
-  private Future<IdentitySet> export(
+  private Future<IdentitySet> toSet(
+      IdentityTransaction tx, List<SharedIdentity> sent, UserQuotaList quotas) {
+    var external = SharedQuotas.listExternal(quotas);
+    requireWithinLimit(external, "quotas of people from a directory or an identity provider");
+    return revocations
+        .export(tx, sent)
+        .map(revoked -> new IdentitySet(sent, external, revoked))
+        .compose(set -> sharedQuotas().markSent(tx, set, quotas).map(set));
+  }
+
+  private static void requireWithinLimit(List<?> items, String what) {
+    if (items.size() > SharedIdentityPlan.MAX_IDENTITIES) {
+      throw KintsugiException.conflict(
+          "Cannot replicate more than %d %s. Join without them (`--identities`)."
+              .formatted(SharedIdentityPlan.MAX_IDENTITIES, what));
+    }
+  }
+
+  private Future<List<SharedIdentity>> export(
       IdentityTransaction tx, SequencedMap<String, StoredIdentity> all, ExportIdentities request) {
     return IdentityAgreementRepository.listOwn(tx)
         .compose(own -> env.compute(() -> select(all, own, request.buckets())))
@@ -167,16 +188,12 @@ record SiteAccessHandler(
         used.addAll(identity.uses());
       }
     }
-    if (selected.size() > SharedIdentityPlan.MAX_IDENTITIES) {
-      throw KintsugiException.conflict(
-          "Cannot replicate more than %d users, groups, policies and keys. Join without them (`--identities`)."
-              .formatted(SharedIdentityPlan.MAX_IDENTITIES));
-    }
+    requireWithinLimit(selected, "users, groups, policies and keys");
     return selected.reversed();
   }
 
   /// An identity gets its incarnation when it is first sent.
-  private Future<IdentitySet> send(
+  private Future<List<SharedIdentity>> send(
       IdentityTransaction tx,
       List<StoredIdentity> selected,
       Map<String, IdentityAgreement> agreed) {
@@ -199,7 +216,7 @@ record SiteAccessHandler(
                 }
                 exported.add(identity);
               }
-              return new IdentitySet(exported);
+              return List.copyOf(exported);
             })
         .compose(set ->
             agreements().save(tx, changed).compose(_ -> identities.markSent(tx, first)).map(set));
@@ -222,17 +239,26 @@ record SiteAccessHandler(
     return env.compute(() -> SharedIdentityPlan.requireValid(wanted))
         .compose(_ -> listQuotas())
         .compose(quotas ->
-            IdentityTransaction.run(db, tx -> store(tx, wanted, quotas))
-                .compose(plan -> setQuotas(plan, quotas)));
+            IdentityTransaction.run(
+                    db, tx -> store(tx, wanted, quotas).compose(plan -> revoke(tx, wanted, plan)))
+                .compose(stored -> setQuotas(stored, wanted, quotas)));
   }
 
-  private Future<SkippedIdentities> setQuotas(SharedIdentityPlan plan, UserQuotaList quotas) {
-    var changed = plan.accepted().values().stream().flatMap(each -> toQuota(each, quotas)).toList();
+  private Future<StoredSet> revoke(
+      IdentityTransaction tx, IdentitySet wanted, SharedIdentityPlan plan) {
+    return revocations
+        .receive(tx, wanted.revocations(), plan.accepted().keySet())
+        .map(count -> new StoredSet(plan, count));
+  }
+
+  private Future<SkippedIdentities> setQuotas(
+      StoredSet stored, IdentitySet wanted, UserQuotaList quotas) {
+    var plan = stored.plan();
     var notes = plan.notes().stream().limit(MAX_NOTES).toList();
-    return SequentialFutures.forEach(
-            changed, quota -> env.bus().request(CatalogContract.SET_USER_QUOTA, quota))
-        .compose(_ -> env.compute(plan::countChanges))
-        .map(count -> new SkippedIdentities(notes, count + changed.size()));
+    return sharedQuotas()
+        .receive(wanted, plan.accepted().keySet(), quotas)
+        .compose(changed -> env.compute(() -> plan.countChanges() + stored.revocations() + changed))
+        .map(count -> new SkippedIdentities(notes, count));
   }
 
   private Future<SharedIdentityPlan> store(
@@ -262,18 +288,5 @@ record SiteAccessHandler(
 
   private Future<UserQuotaList> listQuotas() {
     return env.bus().request(CatalogContract.LIST_USER_QUOTAS, new ListUserQuotas(null));
-  }
-
-  private static Stream<SetUserQuota> toQuota(SharedIdentity identity, UserQuotaList quotas) {
-    var name = nameOf(identity.id());
-    var old = quotas.users().getOrDefault(name, UserQuota.DEFAULT);
-    var user = Kind.of(identity) == Kind.USER ? identity.user() : null;
-    if (user == null
-        || user.equals(new SharedUser(user.spelling(), old.maxBytes(), old.maxBuckets()))) {
-      return Stream.empty();
-    }
-    var bytes = requireNonNullElse(user.maxBytes(), QuotaChange.NO_LIMIT);
-    var buckets = requireNonNullElse(user.maxBuckets(), QuotaChange.NO_LIMIT);
-    return Stream.of(new SetUserQuota(name, bytes, buckets));
   }
 }

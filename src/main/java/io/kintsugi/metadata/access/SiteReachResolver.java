@@ -10,8 +10,8 @@ import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Confines a caller to the replicated buckets if the other site has written any of its rights, or
-/// is the primary and knows its secret. All callers share one list of buckets.
+/// Confines a caller to the replicated buckets if the other site has written what allows it, or is
+/// the primary and knows its secret. All callers share one list of buckets.
 ///
 /// Such a caller reaches nothing on a replica that would not learn of its revocation.
 final class SiteReachResolver {

@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
 /// @param exists false if no user has the name; the rest then comes from the given groups alone
 /// @param permissions those of the user and of the enabled groups
 /// @param policies the documents that are attached to the user and to the enabled groups
-/// @param denials the Deny statements of the disabled groups, so that disabling never adds a right
+/// @param denials the Deny statements of the groups whose Allow statements do not count, such as
+///   disabled ones
 /// @param spelling the access key that the user is named after, if there is one
 record UserRights(
     boolean exists,

@@ -12,10 +12,12 @@ import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.common.authorization.AccessRequest;
 import io.kintsugi.common.authorization.BucketAccessRules;
+import io.kintsugi.common.authorization.BucketPolicyParser;
 import io.kintsugi.common.authorization.HostTokenFiles;
 import io.kintsugi.common.authorization.S3Action;
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.common.encryption.SealedRecords;
+import io.kintsugi.common.sql.FeatureDatabase;
 import io.kintsugi.common.sql.PgConnectionConfig;
 import io.kintsugi.common.sql.TestPostgres;
 import io.kintsugi.common.verticle.FeatureVerticle;
@@ -95,7 +97,10 @@ import io.kintsugi.contract.access.SiteAccessContract.SharedKey;
 import io.kintsugi.contract.access.SiteAccessContract.SharedUser;
 import io.kintsugi.contract.access.SiteAccessContract.SuspendIdentities;
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.ListUserQuotas;
+import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
 import io.kintsugi.contract.catalog.CatalogContract.SetUserQuota;
+import io.kintsugi.contract.catalog.CatalogContract.UserQuota;
 import io.kintsugi.contract.catalog.CatalogContract.UserQuotaList;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -121,7 +126,9 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Base64;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -138,6 +145,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests the access verticle alone, through its contract and with a real database (E7).
 @ExpectedErrors({"credential_id_check", "no_key"})
@@ -1207,7 +1216,11 @@ class AccessVerticleIT {
   }
 
   private TemporaryKeyRef issueTemporary(String parent) {
-    var scope = new TemporaryKeyScope("admin", new ParentKey(parent, ""), null, null, FAR_EXPIRY);
+    return issueTemporary("admin", parent);
+  }
+
+  private TemporaryKeyRef issueTemporary(String user, String parent) {
+    var scope = new TemporaryKeyScope(user, new ParentKey(parent, ""), null, null, FAR_EXPIRY);
     var key = client.request(LoginContract.ISSUE_TEMPORARY_KEY, scope);
     return new TemporaryKeyRef(key.accessKey(), key.sessionToken());
   }
@@ -1933,6 +1946,144 @@ class AccessVerticleIT {
     assertThat(exportIdentities("backups")).hasSize(4);
   }
 
+  @Test
+  void receivedGroupAlwaysDeniesAndConfinesOnlyIfItAllows() throws SQLException {
+    recordQuotas();
+    becomeReplica();
+    var deny = BuiltInPolicies.DENY_ALL;
+    var all = BuiltInPolicies.DOCUMENTS.get("readwrite");
+    applyIdentities(
+        List.of(
+            new SharedIdentity("policy/none", false, List.of(), deny, null, null),
+            new SharedIdentity("group/interns", false, List.of("policy/none"), null, null, null),
+            new SharedIdentity(
+                "group/staff", false, List.of("policy/readwrite"), null, null, null)));
+    query(
+        database, "INSERT INTO access.identity_group VALUES ('local', false, '{}', '{readonly}')");
+
+    var onReplica = findPerson("local", "interns", "staff");
+    assertThat(onReplica.policiesOrNone().attached())
+        .containsExactly(
+            BuiltInPolicies.DOCUMENTS.get("readonly"),
+            BucketPolicyParser.keepDenyStatements(deny).orElseThrow());
+    assertThat(onReplica.reaches("own", false)).isTrue();
+
+    query(database, "UPDATE site SET role = 'primary'");
+    var intern = findPerson("local", "interns");
+    assertThat(intern.policiesOrNone().attached()).contains(deny);
+    assertThat(intern.reaches("own", false)).isTrue();
+    assertThat(intern.isReplicated()).isTrue();
+    var staff = findPerson("local", "interns", "staff");
+    assertThat(staff.policiesOrNone().attached()).contains(all);
+    assertThat(staff.reaches("own", false)).isFalse();
+  }
+
+  private Principal findPerson(String... groups) {
+    var db = FeatureDatabase.open(vertx, database, "access", 1).await();
+    var rights =
+        client.create(() ->
+            new IdentityRepository(db, new SiteReachResolver(client.env(), db))
+                .rightsOf("oidc:cy", List.of(groups))
+                .eventually(db::close));
+    return rights.await().applyTo(new Principal("oidc:cy", "oidc:cy", List.of(), Map.of(), null));
+  }
+
+  @Test
+  void replicaEndsTemporaryKeysOncePerRevocationAndSparesItsOwnUsers() throws SQLException {
+    recordQuotas();
+    becomeReplica();
+    createUser("local");
+    var users = List.of(sharedUser("ann"), sharedUser("local"));
+    applyIdentities(users);
+    var names = List.of("oidc:cy", "ann", "local", "admin");
+    var revoked = new HashMap<String, Long>();
+    names.forEach(name -> revoked.put("user/" + name, 1L));
+    var before = names.stream().map(name -> issueTemporary(name, "PARENT")).toList();
+    client.request(SiteAccessContract.APPLY_IDENTITIES, new IdentitySet(users, List.of(), revoked));
+    assertThat(before).map(this::opens).containsExactly(false, false, true, true);
+
+    var later = issueTemporary("oidc:cy", "PARENT");
+    client.request(SiteAccessContract.APPLY_IDENTITIES, new IdentitySet(users, List.of(), revoked));
+    assertThat(opens(later)).isTrue();
+    revoked.put("user/oidc:cy", 2L);
+    client.request(SiteAccessContract.APPLY_IDENTITIES, new IdentitySet(users, List.of(), revoked));
+    assertThat(opens(later)).isFalse();
+    assertThat(exportSet().revocations()).isEmpty();
+  }
+
+  @Test
+  void siteSendsRevocationsAndQuotasOfThoseWhoCanUseTheOtherSite() {
+    recordQuotas();
+    createUser("ann");
+    createUser("boss", ADMIN);
+    var app = issue(S3_KEY, "admin", null).credential().id();
+    for (var user : List.of("oidc:cy", "ann", "boss", "admin")) {
+      client.request(LoginContract.REVOKE_TEMPORARY_KEYS, new RevokeTemporaryKeys(user, null));
+    }
+    setQuota("oidc:cy", 5L, 1L);
+
+    var set = exportSet();
+    assertThat(set.revocations()).containsOnlyKeys("user/oidc:cy", "user/ann", "key/" + app);
+    assertThat(set.externalUsers()).containsExactly(new SharedUser("oidc:cy", 5L, 1L));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"oidc:cy", "ann"})
+  void replicaFollowsAQuotaButNeverLiftsItsOwnLimit(String user) throws SQLException {
+    recordQuotas();
+    becomeReplica();
+    assertThat(receiveQuota(user, 5L, 1L)).containsExactly(5L, 1L);
+    assertThat(receiveQuota(user, 50L, 500L)).containsExactly(50L, 500L);
+    assertThat(receiveQuota(user, null, 100L)).containsExactly(null, 100L);
+
+    setQuota(user, 10L, null);
+    assertThat(receiveQuota(user, 50L, 2L)).containsExactly(10L, 2L);
+    assertThat(receiveQuota(user, 5L, 2L)).containsExactly(5L, 2L);
+    assertThat(receiveQuota(user, null, 100L)).containsExactly(10L, 100L);
+
+    // As the primary, this site sets the limit for both.
+    setQuota(user, 20L, null);
+    exportSet();
+    assertThat(receiveQuota(user, 50L, 100L)).containsExactly(50L, 100L);
+  }
+
+  @Test
+  void replicaKeepsTheQuotaThatAPersonHadBeforeTheJoin() throws SQLException {
+    recordQuotas();
+    setQuota("oidc:cy", 5L, 500L);
+    becomeReplica();
+    assertThat(receiveQuota("oidc:cy", 5L, 100L)).containsExactly(5L, 500L);
+    assertThat(receiveQuota("oidc:cy", null, 100L)).containsExactly(5L, 500L);
+
+    var ofLocalUser = new IdentitySet(List.of(), List.of(new SharedUser("own", 5L, 1L)), Map.of());
+    assertFails(
+        FailureCode.INVALID_REQUEST,
+        () -> client.request(SiteAccessContract.APPLY_IDENTITIES, ofLocalUser));
+  }
+
+  private void setQuota(String user, Long maxBytes, @Nullable Long maxBuckets) {
+    client.request(CatalogContract.SET_USER_QUOTA, new SetUserQuota(user, maxBytes, maxBuckets));
+  }
+
+  /// Returns the limits that apply afterwards.
+  private List<Long> receiveQuota(String user, @Nullable Long maxBytes, long maxBuckets) {
+    var quota = new SharedUser(user, maxBytes, maxBuckets);
+    var account = new SharedIdentity("user/" + user, false, List.of(), null, quota, null);
+    boolean isDefault = maxBytes == null && maxBuckets == UserQuota.DEFAULT_MAX_BUCKETS;
+    client.request(
+        SiteAccessContract.APPLY_IDENTITIES,
+        Principal.isExternal(user)
+            ? new IdentitySet(List.of(), isDefault ? List.of() : List.of(quota), Map.of())
+            : new IdentitySet(List.of(account)));
+    var all = client.request(CatalogContract.LIST_USER_QUOTAS, new ListUserQuotas(null));
+    var applied = all.users().getOrDefault(user, UserQuota.DEFAULT);
+    return Arrays.asList(applied.maxBytes(), applied.maxBuckets());
+  }
+
+  private IdentitySet exportSet() {
+    return client.request(SiteAccessContract.EXPORT_IDENTITIES, new ExportIdentities(List.of()));
+  }
+
   private void becomeReplica() throws SQLException {
     query(
         database,
@@ -1946,15 +2097,29 @@ class AccessVerticleIT {
   private List<SetUserQuota> recordQuotas() {
     return client.create(() -> {
       var changes = new CopyOnWriteArrayList<SetUserQuota>();
+      var stored = new HashMap<String, UserQuota>();
       var bus = client.env().bus();
       bus.handle(
-          CatalogContract.LIST_USER_QUOTAS,
-          _ -> Future.succeededFuture(new UserQuotaList(Map.of())));
+          CatalogContract.LIST_USER_QUOTAS, _ -> Future.succeededFuture(new UserQuotaList(stored)));
       bus.handle(
           CatalogContract.SET_USER_QUOTA,
-          change -> Future.succeededFuture(changes.add(change)).map(new EmptyResponse()));
+          change -> {
+            var old = stored.getOrDefault(change.user(), UserQuota.DEFAULT);
+            var bytes = changeLimit(old.maxBytes(), change.maxBytes());
+            var buckets = changeLimit(old.maxBuckets(), change.maxBuckets());
+            stored.put(change.user(), new UserQuota(bytes, buckets, 0, 0));
+            changes.add(change);
+            return Future.succeededFuture(new EmptyResponse());
+          });
       return changes;
     });
+  }
+
+  private static @Nullable Long changeLimit(@Nullable Long old, @Nullable Long change) {
+    if (change == null) {
+      return old;
+    }
+    return change == QuotaChange.NO_LIMIT ? null : change;
   }
 
   private List<String> reachOf(String accessKey) {
