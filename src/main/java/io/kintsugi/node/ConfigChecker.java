@@ -15,6 +15,7 @@ import io.kintsugi.common.filesystem.MountProbe;
 import io.kintsugi.common.host.HostEnvironment;
 import io.kintsugi.common.sql.DataDirectoryLock;
 import io.kintsugi.common.sql.DatabaseChecker;
+import io.kintsugi.common.sql.FormatStamp;
 import io.kintsugi.common.sql.PgConnectionConfig;
 import io.kintsugi.common.sql.embedded.PgBinaries;
 import io.kintsugi.contract.access.IdentityContract.DeclaredUser;
@@ -66,7 +67,11 @@ public final class ConfigChecker {
     requireBuiltInPoliciesAtFirstStart(config);
     requireDeclaredClassesAtFirstStart(config);
     checkFiles(config, offline).forEach(out::println);
-    var findings = offline ? List.<CheckFinding>of() : checkRemote(config);
+    var findings = new ArrayList<>(offline ? List.<CheckFinding>of() : checkRemote(config));
+    if (!findings.contains(CheckFinding.UPGRADE)
+        && (FormatStamp.isOutdated(config.dataDir()) || StoreGuard.hasOutdatedDisks(config))) {
+      findings.add(CheckFinding.UPGRADE);
+    }
     findings.forEach(out::println);
     long errors = findings.stream().filter(CheckFinding::isError).count();
     out.println(errors == 0 ? "configuration is valid" : "errors found: " + errors);

@@ -7,6 +7,7 @@ import io.kintsugi.common.config.TlsCertificate;
 import io.kintsugi.common.config.VerticleDeploymentConfig;
 import io.kintsugi.common.sql.DatabaseSetupException;
 import io.kintsugi.common.sql.FormatStamp;
+import io.kintsugi.common.sql.PgConnectionConfig;
 import io.kintsugi.common.sql.SchemaMigrator;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.AuditEntry;
@@ -34,6 +35,7 @@ import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.VertxMessageBus;
 import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.core.erasure.KernelSelector;
+import io.kintsugi.core.format.FormatMismatch;
 import io.kintsugi.core.format.Gmac;
 import io.kintsugi.gateway.rest.openapi.ApiContract;
 import io.kintsugi.gateway.web.HttpServerRegistry;
@@ -139,7 +141,7 @@ public final class KintsugiNode {
   /// @param dryRun fails instead of setting a damaged embedded database aside, or upgrading it
   public static KintsugiNode startOffline(
       NodeConfig config, Future<Void> cancelled, boolean dryRun) {
-    if (dryRun && FormatStamp.isOutdated(config.dataDir())) {
+    if (dryRun && hasOutdatedDatabase(config)) {
       throw new StartupException(
           "A dry run would upgrade the database of %s for good. Use the release that wrote it, or a new data directory and database."
               .formatted(config.dataDir()));
@@ -147,6 +149,13 @@ public final class KintsugiNode {
     return dryRun
         ? runStartPhases(config, ServerFiles.NONE, cancelled, /* offline= */ true, null)
         : startWithUsableDatabase(config, ServerFiles.NONE, cancelled, /* offline= */ true);
+  }
+
+  /// An external database may be older than the data directory.
+  private static boolean hasOutdatedDatabase(NodeConfig config) {
+    var uri = config.postgresUri();
+    return FormatStamp.isOutdated(config.dataDir())
+        || (uri != null && SchemaMigrator.isOutdated(PgConnectionConfig.parse(uri)));
   }
 
   /// Starts again with a new embedded database if the old one was the reason for a failure.
@@ -189,6 +198,13 @@ public final class KintsugiNode {
           new KintsugiNode(config, serverFiles, verticles, database, replacer, offline, cancelled);
       node.membership.checkPeers(node.vertx);
       node.enableTls();
+      // An offline node does not write to the disks.
+      if (hasOutdatedDatabase(config) || (!offline && StoreGuard.hasOutdatedDisks(config))) {
+        LOG.warn(
+            "This start upgrades the store for good: the release that wrote it cannot use it"
+                + " afterwards format={}",
+            FormatMismatch.CURRENT);
+      }
       ConfigReloader.handleRequests(node.vertx.getOrCreateContext(), node.bus(), node.reloader);
       node.deployVerticles(key);
       node.announceReady();

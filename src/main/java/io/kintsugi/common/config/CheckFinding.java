@@ -6,6 +6,11 @@ import java.util.Optional;
 
 /// One result of `kintsugi config check`. The text contains no secret.
 public record CheckFinding(Severity severity, String text) {
+  public static final CheckFinding UPGRADE =
+      warning(
+          "A start upgrades the store for good: the release that wrote it cannot use it afterwards."
+              + " Read the changelog, take a backup and stop all nodes first.");
+
   private static final Duration EXPIRY_NOTICE = Duration.ofDays(30);
   private static final Duration CLOCK_TOLERANCE = Duration.ofSeconds(2);
 

@@ -42,7 +42,11 @@ public final class DatabaseChecker {
       return findings;
     }
     try {
-      findings.addAll(DatabaseRequirements.check(primaries.getFirst().server(), nodes));
+      var primary = primaries.getFirst().server();
+      findings.addAll(DatabaseRequirements.check(primary, nodes));
+      if (SchemaMigrator.isOutdated(primary)) {
+        findings.add(CheckFinding.UPGRADE);
+      }
     } catch (DatabaseSetupException e) {
       findings.add(CheckFinding.error(e.problem() + "\n" + e.hint()));
     }

@@ -2,6 +2,7 @@ package io.kintsugi.common.sql;
 
 import io.kintsugi.common.sql.DatabaseSetupException.Code;
 import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.core.format.FormatMismatch;
 import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.time.Duration;
@@ -51,6 +52,18 @@ public final class SchemaMigrator {
 
   static int migrate(PgConnectionConfig address, String location) {
     return migrate(address, flyway(address, location));
+  }
+
+  /// Returns whether the database has the store format of an earlier release. Only reads, and
+  /// returns false if it cannot, as before the first start.
+  public static boolean isOutdated(PgConnectionConfig address) {
+    try (var connection = address.connect();
+        var statement = connection.createStatement();
+        var rows = statement.executeQuery("SELECT store_format FROM database_identity")) {
+      return rows.next() && rows.getInt(1) < FormatMismatch.CURRENT;
+    } catch (SQLException _) {
+      return false;
+    }
   }
 
   /// The schema of the next release is still usable, which lets a node restart or roll back during

@@ -15,6 +15,7 @@ import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.VertxMessageBus;
+import io.kintsugi.core.format.FormatMismatch;
 import io.kintsugi.core.format.OriginMarker;
 import io.kintsugi.core.format.OriginMarker.Decoded;
 import io.kintsugi.core.format.SealedKeyRing;
@@ -87,6 +88,13 @@ public final class StoreGuard {
     }
   }
 
+  /// Returns whether all local disks with a marker have the format of an earlier release. One among
+  /// newer disks has only missed the upgrade. Blocks.
+  public static boolean hasOutdatedDisks(NodeConfig config) {
+    var formats = probeDisks(config, disk -> readValidMarker(disk).map(OriginMarker::format));
+    return !formats.isEmpty() && !formats.containsValue(FormatMismatch.CURRENT);
+  }
+
   public boolean keyExisted() {
     return keyExisted;
   }
@@ -128,7 +136,7 @@ public final class StoreGuard {
   @Nullable String findConflict(String databaseStore) {
     return JoinPolicy.findStoreConflict(
         databaseStore,
-        probeDisks(config, StoreGuard::readStoreId),
+        probeDisks(config, disk -> readValidMarker(disk).map(OriginMarker::clusterId)),
         rememberedStore,
         storeFile.toString(),
         config.cluster() != null);
@@ -136,18 +144,12 @@ public final class StoreGuard {
 
   /// Returns the key rings in the markers of the local disks, unverified. Blocks.
   public Collection<SealedKeyRing> findKeyRings() {
-    return probeDisks(
-            config,
-            disk ->
-                readMarker(disk)
-                    .map(decoded ->
-                        decoded instanceof Decoded.Foreign(var marker) ? marker.keyRing() : null))
-        .values();
+    return probeDisks(config, disk -> readValidMarker(disk).map(OriginMarker::keyRing)).values();
   }
 
-  private static Optional<String> readStoreId(Path disk) {
+  private static Optional<OriginMarker> readValidMarker(Path disk) {
     return readMarker(disk)
-        .map(decoded -> decoded instanceof Decoded.Foreign(var marker) ? marker.clusterId() : null);
+        .map(decoded -> decoded instanceof Decoded.Foreign(var marker) ? marker : null);
   }
 
   private static Optional<Decoded> readMarker(Path disk) {

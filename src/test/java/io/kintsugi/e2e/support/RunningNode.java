@@ -241,10 +241,17 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
   }
 
   /// Runs `kintsugi config check`.
-  public static ExitResult checkConfig(Path workDirectory, List<String> flags) throws Exception {
-    var command = command(flags);
+  public static ExitResult checkConfig(Path workDirectory, List<String> flags, String... jvmOptions)
+      throws Exception {
+    var command = command(flags, jvmOptions);
     command.addAll(command.indexOf("io.kintsugi.Main") + 1, List.of("config", "check"));
     return runToExit(workDirectory, List.of(), command);
+  }
+
+  /// Runs `kintsugi config check` with this node's flags.
+  public ExitResult checkConfig(List<String> jvmOptions) throws Exception {
+    var options = flags.stream().filter(flag -> !flag.equals("serve")).toList();
+    return checkConfig(data, options, jvmOptions.toArray(String[]::new));
   }
 
   private static ExitResult runToExit(

@@ -37,6 +37,7 @@ import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.HashMap;
@@ -48,6 +49,7 @@ import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.awaitility.core.ThrowingRunnable;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -79,10 +81,13 @@ class FullStopUpgradeScenario {
   private static final String CUSTOMER_KEY = Base64.getEncoder().encodeToString(new byte[32]);
   private static final String CUSTOMER_KEY_MD5 = "cLyPS3KoaSFGi/joRB3OUQ==";
   private static final int PART_BYTES = 5 << 20;
+  private static final String UPGRADE_NOTICE = "upgrades the store for good";
 
   private static final List<String> SETTINGS =
       List.of(
           "/api/v1/users",
+          "/api/v1/groups",
+          "/api/v1/access-policies",
           "/api/v1/keys",
           "/api/v1/tokens",
           "/api/v1/buckets",
@@ -143,6 +148,9 @@ class FullStopUpgradeScenario {
   /// Whether the earlier build has an older store format.
   private boolean oneWay;
 
+  /// When an object that soft delete retains still existed. Null for 1.0.0-rc.2, which had none.
+  private @Nullable Instant beforeDeletion;
+
   @BeforeEach
   void startServers() throws Exception {
     ssh = SshServer.start(directory("ssh"));
@@ -192,7 +200,6 @@ class FullStopUpgradeScenario {
       node.terminate();
       assertPreviousBuildRefuses(nodes);
       Files.move(data.resolve("postgres"), root.resolve("lost-database"));
-      restart(nodes);
       rebuild(nodes, before);
       upgradeSource(node);
     }
@@ -229,7 +236,6 @@ class FullStopUpgradeScenario {
           var sql = connection.createStatement()) {
         sql.execute("DROP SCHEMA public, access, alert CASCADE; CREATE SCHEMA public");
       }
-      restart(nodes);
       rebuild(nodes, before);
     }
   }
@@ -245,6 +251,7 @@ class FullStopUpgradeScenario {
     int pending = countPendingMigrations(cluster::query);
 
     assertStartIsRefused(node, current, "Stop all nodes, then start them");
+    assertThat(countUpgradeNotices(List.of(node))).isZero();
     assertThat(countPendingMigrations(cluster::query)).isEqualTo(pending);
     assertThat(fingerprint(disks)).isNotEmpty().isEqualTo(files);
     assertThat(FormatStamp.isOutdated(node.data())).isEqualTo(oneWay);
@@ -263,12 +270,29 @@ class FullStopUpgradeScenario {
   private void killDuringMigration(
       List<RunningNode> nodes, List<Integer> migrations, StoreInventory before) throws Exception {
     current.installVerticles(root);
+    assertCheckAnnouncesUpgrade(nodes.getFirst(), oneWay);
     // The earlier build may need two starts after the rollback of an unlogged table; see PgCluster.
     for (int migration : migrations.reversed()) {
       crash(nodes, CrashPoint.UPGRADE_MIGRATING, migration);
     }
+    assertThat(countUpgradeNotices(nodes) > 0).as("the log announces it").isEqualTo(oneWay);
     restart(nodes, previous);
     assertUnchanged("the earlier build after a killed migration", nodes, before);
+  }
+
+  private void assertCheckAnnouncesUpgrade(RunningNode node, boolean expected) throws Exception {
+    var check = node.checkConfig(current.jvmOptions());
+    assertThat(check.exitCode()).as("%s", check.lines()).isZero();
+    assertThat(check.lines())
+        .filteredOn(line -> line.contains(UPGRADE_NOTICE))
+        .hasSize(expected ? 1 : 0);
+  }
+
+  private static long countUpgradeNotices(List<RunningNode> nodes) {
+    return nodes.stream()
+        .flatMap(node -> node.outputLines().stream())
+        .filter(line -> line.contains(UPGRADE_NOTICE))
+        .count();
   }
 
   /// A node that was taken for stopped must not go on with the migrated database.
@@ -478,13 +502,22 @@ class FullStopUpgradeScenario {
     for (var command :
         List.of(
             "buckets add plain --layout 2+1 --class critical",
-            "buckets add wide --layout 4+3",
+            "buckets add wide --layout 4+3 --quota 10GB",
             "trees add album files-a::10 files-b::20 --writes --replication-factor 2",
             "expiry add old --bucket plain --prefix tmp/ --set expire_after=30d",
             "expiry set audit=500d",
             "policy scan --set bandwidth_limit_mbps=77",
             "users add ann --permission monitoring:read",
             "users add bob",
+            "users add cleo --quota-buckets 7",
+            "users policies set reader "
+                + file(
+                    "policy.json",
+                    """
+                    {"Version": "2012-10-17", "Statement": [{"Effect": "Allow",
+                     "Action": "s3:GetObject", "Resource": "arn:aws:s3:::versions/*"}]}
+                    """),
+            "users groups add readers --member cleo --policy reader",
             "alerts rules add Busy --metric objects_total --above 1e15 --for 10m",
             "alerts rules set StorageCapacityWarning --above 0.85",
             "alerts silences add origin=nas --duration 24h --comment Maintenance",
@@ -513,6 +546,12 @@ class FullStopUpgradeScenario {
         var rest = new RestTestClient(URI.create(node.httpUrl()).getPort())) {
       writeObjects(store);
       writeVersions(store.client());
+      if (Files.notExists(node.data().resolve("format-3"))) {
+        previousCli(node, "buckets set wide --soft-delete 7d");
+        store.put("wide", "retained", randomBytes(4, 200_000));
+        beforeDeletion = Instant.now();
+        store.client().deleteObject(b -> b.bucket("wide").key("retained"));
+      }
       var sample = "{\"key\": \"orders\", \"value\": 42, \"tags\": {\"shop\": \"a\"}}";
       retry(() ->
           assertThat(rest.call("POST", "/metrics", sample, "Idempotency-Key", "1").status())
@@ -754,6 +793,8 @@ class FullStopUpgradeScenario {
     var node = nodes.getFirst();
     returnAbsentDisk(node);
     assertUnchanged("upgrade", nodes, before);
+    assertCheckAnnouncesUpgrade(node, false);
+    assertRetainedObjectReturns(node);
     assertImportFollows(node);
     cli(node, "backup create " + root.resolve("new.backup"));
     assertThat(cli(node, "system audit --json")).contains("bob");
@@ -766,7 +807,21 @@ class FullStopUpgradeScenario {
     cli(node, "policy heal --set auto_heal_enabled=false");
   }
 
+  /// Deletes it again, so that the inventory stays the same.
+  private void assertRetainedObjectReturns(RunningNode node) {
+    if (beforeDeletion != null) {
+      cli(node, "buckets restore wide --key retained --to " + beforeDeletion);
+      try (var store = new NodeS3Client(node.s3Url())) {
+        assertThat(store.get("wide", "retained")).isEqualTo(randomBytes(4, 200_000));
+        store.client().deleteObject(b -> b.bucket("wide").key("retained"));
+      }
+    }
+  }
+
   private void rebuild(List<RunningNode> nodes, StoreInventory before) throws Exception {
+    long notices = countUpgradeNotices(nodes);
+    restart(nodes);
+    assertThat(countUpgradeNotices(nodes)).isEqualTo(notices);
     var node = nodes.getFirst();
     retry(() ->
         assertThat(node.rest().get("/admin/catalog").path("state").asText()).isEqualTo("lost"));
