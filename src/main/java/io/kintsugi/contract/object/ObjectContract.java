@@ -70,6 +70,11 @@ public final class ObjectContract {
   public static final RpcMethod<GetObject, ObjectOpened> GET_OBJECT =
       new RpcMethod<>("object.call.get-object.v1", GetObject.class, ObjectOpened.class);
 
+  /// Like [#GET_OBJECT], for data that is read once to check it. It bypasses the page cache, and
+  /// yields to clients.
+  public static final RpcMethod<GetObject, ObjectOpened> READ_BACK_OBJECT =
+      new RpcMethod<>("object.call.read-back-object.v1", GetObject.class, ObjectOpened.class);
+
   /// Stores a part like [#PUT_OBJECT]. Fails with `NOT_FOUND` if the upload does not exist.
   public static final RpcMethod<PutPart, PartStored> PUT_PART =
       new RpcMethod<>("object.call.put-part.v1", PutPart.class, PartStored.class, 300_000);

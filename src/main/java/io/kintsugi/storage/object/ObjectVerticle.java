@@ -109,6 +109,8 @@ public final class ObjectVerticle extends FeatureVerticle<ObjectVerticle.Setting
     var holds = new ReadHoldKeeper(env);
     var getHandler =
         new GetObjectHandler(env, keys, readers, holds, limiter, segmentListBytes, load);
+    var readBackHandler =
+        new GetObjectHandler(env, keys, readers.forRepairs(), holds, limiter, 0, load);
     var staging =
         UploadReceiver.Staging.of(
             vertx, settings().spoolDirectory(), settings().stagedSegmentBytes());
@@ -120,6 +122,7 @@ public final class ObjectVerticle extends FeatureVerticle<ObjectVerticle.Setting
     bus.handle(ObjectContract.PUT_OBJECT.sameLoopFirst(), load.instrument(putHandler::putObject));
     bus.handle(ObjectContract.PUT_PART.sameLoopFirst(), load.instrument(putHandler::putPart));
     bus.handle(ObjectContract.GET_OBJECT.sameLoopFirst(), load.instrument(getHandler::getObject));
+    bus.handle(ObjectContract.READ_BACK_OBJECT.sameLoopFirst(), readBackHandler::getObject);
     bus.handle(ObjectContract.COPY_OBJECT, load.instrument(copyHandler::copyObject));
     bus.handle(ObjectContract.COPY_PART, load.instrument(partCopyHandler::copyPart));
     bus.handle(

@@ -11,6 +11,7 @@ import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.object.ObjectContract.GetObject;
 import io.kintsugi.contract.object.ObjectContract.ObjectOpened;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.storage.importer.copy.BucketContext;
@@ -72,8 +73,7 @@ record CopyVerifier(PassContext pass, BucketContext bucket) {
           crc.update(bytes);
           return Future.succeededFuture();
         };
-    return bucket
-        .transfer(version.sizeBytes(), () -> read(version.key(), current ? null : copyId, update))
+    return read(version, current ? null : copyId, update)
         .map(opened ->
             Optional.of(opened.info())
                 .filter(_ -> opened.versionId().equals(copyId) && crc.consistsOf(received)))
@@ -83,8 +83,7 @@ record CopyVerifier(PassContext pass, BucketContext bucket) {
   /// Reads the copy from its shards.
   Future<Void> compareContent(SourceVersion version, ObjectHead copy) {
     var transfer = new VersionTransfer(bucket, version);
-    return bucket
-        .transfer(version.sizeBytes(), () -> computeEtag(copy))
+    return computeEtag(version, copy)
         .compose(etag ->
             etag.equals(version.etag())
                 ? Future.succeededFuture(true)
@@ -102,14 +101,26 @@ record CopyVerifier(PassContext pass, BucketContext bucket) {
                 : Future.failedFuture(different("Its content differs.")));
   }
 
-  private Future<String> computeEtag(ObjectHead copy) {
+  private Future<String> computeEtag(SourceVersion version, ObjectHead copy) {
     var etag = new EtagCalculator(copy.partSizes());
-    return read(copy.key(), copy.versionId(), bytes -> pass.env().compute(() -> etag.update(bytes)))
+    return read(version, copy.versionId(), bytes -> pass.env().compute(() -> etag.update(bytes)))
         .map(_ -> etag.finish());
   }
 
+  /// Small copies are still in the page cache. Large ones would only evict what clients read.
   private Future<ObjectOpened> read(
-      String key, @Nullable String versionId, Function<Buffer, Future<?>> consumer) {
+      SourceVersion version, @Nullable String versionId, Function<Buffer, Future<?>> consumer) {
+    return version.sizeBytes() < BucketContext.LARGE_BYTES
+        ? read(ObjectContract.GET_OBJECT, version.key(), versionId, consumer)
+        : pass.largeReadBacks()
+            .run(() -> read(ObjectContract.READ_BACK_OBJECT, version.key(), versionId, consumer));
+  }
+
+  private Future<ObjectOpened> read(
+      RpcMethod<GetObject, ObjectOpened> method,
+      String key,
+      @Nullable String versionId,
+      Function<Buffer, Future<?>> consumer) {
     pass.requireActive();
     var stream = pass.env().streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
     Promise<Void> ended = Promise.promise();
@@ -129,9 +140,7 @@ record CopyVerifier(PassContext pass, BucketContext bucket) {
     });
     stream.resume();
     var request = new GetObject(bucket.name(), key, versionId, ByteRange.ALL, stream.ticket());
-    var read =
-        pass.request(ObjectContract.GET_OBJECT, request)
-            .compose(opened -> ended.future().map(opened));
+    var read = pass.request(method, request).compose(opened -> ended.future().map(opened));
     return pass.stoppable(read, () -> ended.tryFail(pass.stop()))
         .onFailure(cause -> stream.cancel(KintsugiException.from(cause)));
   }

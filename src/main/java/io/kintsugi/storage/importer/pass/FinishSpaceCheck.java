@@ -15,9 +15,11 @@ import io.kintsugi.storage.importer.pass.ImportPass.BucketWork;
 import io.kintsugi.storage.importer.source.SourceVersion;
 import io.vertx.core.Future;
 import java.util.BitSet;
+import java.util.HashSet;
 import java.util.List;
 import java.util.LongSummaryStatistics;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -31,6 +33,7 @@ final class FinishSpaceCheck {
   private final SpaceReserve reserve;
   private final QuotaForecast quotas;
   private final LongSummaryStatistics sizes = new LongSummaryStatistics();
+  private final Set<String> withoutCopies = new HashSet<>();
   private @Nullable MovePlanner planner;
 
   FinishSpaceCheck(PassContext pass, SpaceReserve reserve) {
@@ -51,7 +54,13 @@ final class FinishSpaceCheck {
         });
   }
 
+  /// Returns false if none of the versions that the source still has in the bucket is copied.
+  boolean mayHaveCopies(String bucket) {
+    return !withoutCopies.contains(bucket);
+  }
+
   private Future<?> addBucket(BucketContext bucket) {
+    long earlierVersions = sizes.getCount();
     var copies = new LongSummaryStatistics();
     return (planner == null ? reserve.createPlanner() : Future.succeededFuture(planner))
         .compose(sums -> {
@@ -60,7 +69,12 @@ final class FinishSpaceCheck {
                   pass, bucket, (source, local) -> addKey(sums, copies, bucket, source, local))
               .run("", _ -> Future.succeededFuture(true));
         })
-        .compose(_ -> quotas.add(bucket.name(), copies.getCount(), copies.getSum()));
+        .compose(_ -> {
+          if (copies.getCount() == sizes.getCount() - earlierVersions) {
+            withoutCopies.add(bucket.name());
+          }
+          return quotas.add(bucket.name(), copies.getCount(), copies.getSum());
+        });
   }
 
   private Future<?> addKey(

@@ -104,12 +104,13 @@ final class MovePass {
   }
 
   private Future<Void> finish(List<String> names, List<Integer> remaining) {
-    return (checksSpace(pass)
-            ? new FinishSpaceCheck(pass, reserve).run(names, opener)
-            : Future.succeededFuture(true))
+    var check = new FinishSpaceCheck(pass, reserve);
+    return (checksSpace(pass) ? check.run(names, opener) : Future.succeededFuture(true))
         .compose(fits ->
             fits
-                ? sweep(remaining.stream().map(names::get).toList(), Sweep.COPIED)
+                ? sweep(
+                        remaining.stream().map(names::get).filter(check::mayHaveCopies).toList(),
+                        Sweep.COPIED)
                     .compose(_ -> resume(names, remaining, this::moveRest))
                 : Future.succeededFuture());
   }

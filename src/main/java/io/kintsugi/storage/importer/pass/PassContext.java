@@ -16,6 +16,7 @@ import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.storage.importer.copy.BucketContext;
 import io.kintsugi.storage.importer.copy.CopyContext;
 import io.kintsugi.storage.importer.source.SourceBucket;
 import io.vertx.core.Future;
@@ -41,6 +42,8 @@ final class PassContext extends CopyContext {
 
   /// Keeps an older report from replacing a newer one.
   private final TaskLimiter saves = new TaskLimiter(1);
+
+  private final TaskLimiter largeReadBacks = new TaskLimiter(BucketContext.LARGE_TRANSFERS);
 
   private long savedNanos;
   private @Nullable String waitReason;
@@ -69,6 +72,11 @@ final class PassContext extends CopyContext {
 
   ImportStep kind() {
     return kind;
+  }
+
+  /// Is apart from that of the downloads, so that a move frees space while later copies run.
+  TaskLimiter largeReadBacks() {
+    return largeReadBacks;
   }
 
   PassTally tally() {
