@@ -100,6 +100,10 @@ public final class ImportBenchmark {
   private double move(String bucket, int objects, int sizeBytes, boolean samplesHeap)
       throws Exception {
     fill(bucket, objects, sizeBytes);
+    // MinIO writes large objects past the page cache, from which the other copies read theirs.
+    for (int i = 0; i < objects && sizeBytes > SMALL_BYTES; i++) {
+      mc("cat", "old/" + bucket + "/object-" + i);
+    }
     var body = sourceOf(bucket).put("move", true);
 
     long startNanos = System.nanoTime();

@@ -142,7 +142,7 @@ public final class SiteBacklogContract {
 
   public record GetBacklog() {}
 
-  /// @param at null for any time
+  /// Looks for a gap that includes a time, or with null for any.
   public record FindGap(String bucket, @Nullable Instant at) {}
 
   /// A period in which keys of a bucket could not be copied. Both times are null if there was none.
