@@ -142,8 +142,8 @@ public final class SiteBacklogContract {
 
   public record GetBacklog() {}
 
-  /// Looks for a gap that includes a time, or with null for any.
-  public record FindGap(String bucket, @Nullable Instant at) {}
+  /// Looks for a gap that overlaps a period.
+  public record FindGap(String bucket, Instant from, Instant to) {}
 
   /// A period in which keys of a bucket could not be copied. Both times are null if there was none.
   public record ReplicaGap(@Nullable Instant since, @Nullable Instant until) {}

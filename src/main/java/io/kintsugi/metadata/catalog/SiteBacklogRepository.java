@@ -5,6 +5,7 @@ import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
 import io.kintsugi.contract.importer.CatalogImportContract.KeyPage;
 import io.kintsugi.contract.importer.ImportContract;
 import io.kintsugi.contract.importer.ImportContract.ImportIssue;
+import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.SiteBacklogContract;
 import io.kintsugi.contract.importer.SiteBacklogContract.AbsenceRule;
 import io.kintsugi.contract.importer.SiteBacklogContract.AddBacklog;
@@ -60,6 +61,7 @@ final class SiteBacklogRepository {
       RETURNING key, absence
       """;
 
+  /// Records a gap when a key that kept failing, or had SSE-C, is through.
   private static final String FINISH =
       """
       WITH o AS (
@@ -70,9 +72,11 @@ final class SiteBacklogRepository {
          WHERE b.id = o.id AND b.revision = o.revision AND o.delay IS NULL RETURNING b.id),
       gaps AS (
         INSERT INTO site_gap AS g
-        SELECT bucket, min(b.since), now() FROM site_backlog b JOIN o USING (id)
-         WHERE b.issue IS NOT NULL AND o.issue IS NULL AND key <> '' GROUP BY bucket
-        ON CONFLICT (bucket) DO UPDATE SET since = least(g.since, excluded.since), until = now())
+        SELECT bucket, current_date, min(b.since), now() FROM site_backlog b JOIN o USING (id)
+         WHERE b.issue IS NOT NULL AND o.issue IS NULL AND key <> ''
+           AND (b.attempts >= 4 OR b.issue::json ->> 'code' = '%s')
+         GROUP BY bucket
+        ON CONFLICT (bucket, day) DO UPDATE SET since = least(g.since, excluded.since), until = now())
       UPDATE site_backlog b
          SET lane = CASE WHEN o.lane = 'deleted' AND b.revision <> o.revision THEN 'changed'
                          ELSE o.lane END,
@@ -80,7 +84,8 @@ final class SiteBacklogRepository {
              scan = CASE WHEN b.revision = o.revision THEN o.scan ELSE b.scan END,
              due = now() + CASE WHEN b.revision = o.revision THEN o.delay ELSE 0 END * interval '1ms'
         FROM o WHERE b.id = o.id AND b.id NOT IN (SELECT id FROM done)
-      """;
+      """
+          .formatted(ImportIssueCode.CUSTOMER_KEY.label());
 
   private static final String END_REJOIN =
       """
@@ -111,6 +116,7 @@ final class SiteBacklogRepository {
          ORDER BY absence = 0, id LIMIT $2)
       """;
 
+  /// A deletion waits for older copies, except those that wait for their bucket to be replaced.
   private static final String TAKE =
       """
       SELECT b.*, greatest(b.absence, (
@@ -124,6 +130,7 @@ final class SiteBacklogRepository {
              AND due <= CASE WHEN l.key = 'deleted' THEN least(now(), (
                SELECT since - interval '1us' FROM site_backlog
                 WHERE lane IN ('changed', 'large', 'full') AND bucket <> ALL($3::text[])
+                  AND (attempts > 0 OR due <= now())
                   AND EXISTS (SELECT FROM site_backlog WHERE lane = 'deleted')
                 ORDER BY since LIMIT 1)) ELSE now() END
              AND bucket <> ALL($3::text[])
@@ -153,7 +160,7 @@ final class SiteBacklogRepository {
 
   private static final String FIND_GAP =
       "SELECT min(since) AS since, max(until) AS until FROM site_gap"
-          + " WHERE bucket = $1 AND coalesce($2::timestamptz, until) BETWEEN since AND until";
+          + " WHERE bucket = $1 AND until >= $2 AND since <= $3";
 
   private final Database db;
 
@@ -242,8 +249,11 @@ final class SiteBacklogRepository {
   }
 
   private Future<ReplicaGap> findGap(FindGap request) {
-    var at = request.at();
-    return db.query(FIND_GAP, request.bucket(), at == null ? null : at.atOffset(ZoneOffset.UTC))
+    return db.query(
+            FIND_GAP,
+            request.bucket(),
+            request.from().atOffset(ZoneOffset.UTC),
+            request.to().atOffset(ZoneOffset.UTC))
         .map(rows -> rows.iterator().next())
         .map(row ->
             new ReplicaGap(

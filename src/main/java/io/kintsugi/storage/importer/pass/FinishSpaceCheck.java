@@ -1,9 +1,9 @@
 package io.kintsugi.storage.importer.pass;
 
 import io.kintsugi.common.units.SizeFormat;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
-import io.kintsugi.contract.importer.ImportContract.MovePlan;
 import io.kintsugi.contract.importer.ImportContract.SourceTotals;
 import io.kintsugi.contract.risk.Risk;
 import io.kintsugi.core.SequentialFutures;
@@ -30,27 +30,27 @@ import org.jspecify.annotations.Nullable;
 /// It reads only the listings, and the locks in buckets that can have them.
 final class FinishSpaceCheck {
   private final PassContext pass;
-  private final SpaceReserve reserve;
+  private final MovePlans plans;
   private final QuotaForecast quotas;
   private final LongSummaryStatistics sizes = new LongSummaryStatistics();
   private final Set<String> withoutCopies = new HashSet<>();
-  private @Nullable MovePlanner planner;
 
-  FinishSpaceCheck(PassContext pass, SpaceReserve reserve) {
+  FinishSpaceCheck(PassContext pass, MovePlans plans) {
     this.pass = pass;
-    this.reserve = reserve;
+    this.plans = plans;
     quotas = new QuotaForecast(pass);
   }
 
   /// Returns whether the rest fits, and reports an error if it does not.
   Future<Boolean> run(List<String> names, BiFunction<String, BucketWork, Future<?>> opener) {
     return SequentialFutures.forEach(
-            names, name -> opener.apply(name, (bucket, _, _) -> addBucket(bucket)))
+            names,
+            name ->
+                opener.apply(
+                    name, (bucket, preparation, _) -> addBucket(bucket, preparation.bucket())))
         .compose(_ -> {
           pass.tally().setTotals(new SourceTotals(sizes.getCount(), sizes.getSum()));
-          return quotas.isExceeded() || planner == null
-              ? Future.succeededFuture(!quotas.isExceeded())
-              : awaitRoom(planner.plan());
+          return quotas.isExceeded() ? Future.succeededFuture(false) : awaitRoom();
         });
   }
 
@@ -59,16 +59,15 @@ final class FinishSpaceCheck {
     return !withoutCopies.contains(bucket);
   }
 
-  private Future<?> addBucket(BucketContext bucket) {
+  private Future<?> addBucket(BucketContext bucket, @Nullable Bucket here) {
     long earlierVersions = sizes.getCount();
     var copies = new LongSummaryStatistics();
-    return (planner == null ? reserve.createPlanner() : Future.succeededFuture(planner))
-        .compose(sums -> {
-          planner = sums;
-          return new SourceKeyWalker(
-                  pass, bucket, (source, local) -> addKey(sums, copies, bucket, source, local))
-              .run("", _ -> Future.succeededFuture(true));
-        })
+    return plans
+        .plannerOf(here)
+        .compose(sums ->
+            new SourceKeyWalker(
+                    pass, bucket, (source, local) -> addKey(sums, copies, bucket, source, local))
+                .run("", _ -> Future.succeededFuture(true)))
         .compose(_ -> {
           if (copies.getCount() == sizes.getCount() - earlierVersions) {
             withoutCopies.add(bucket.name());
@@ -121,21 +120,18 @@ final class FinishSpaceCheck {
   }
 
   /// What the last pass has moved may still be in MinIO's trash.
-  private Future<Boolean> awaitRoom(MovePlan plan) {
-    if (plan.missingBytes() == 0) {
-      return Future.succeededFuture(true);
-    }
+  private Future<Boolean> awaitRoom() {
     long startNanos = pass.env().nanos();
     long[] missingBytes = {0};
     return pass.waitWhile(
             SpaceReserve.TRASH_PATIENCE.multipliedBy(2),
             () ->
-                reserve
-                    .survey()
-                    .map(pool -> {
-                      missingBytes[0] = Math.max(0, plan.peakBytes() - pool.roomBytes());
+                plans
+                    .measureShortage()
+                    .map(shortage -> {
+                      missingBytes[0] = shortage.missingBytes();
                       boolean mayImprove =
-                          !pool.shared().disks().isEmpty()
+                          shortage.sharesDisks()
                               && pass.env().nanos() - startNanos
                                   < SpaceReserve.TRASH_PATIENCE.toNanos();
                       return missingBytes[0] > 0 && mayImprove

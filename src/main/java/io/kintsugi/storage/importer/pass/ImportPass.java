@@ -221,7 +221,7 @@ final class ImportPass {
       return Future.succeededFuture();
     }
     return reserve
-        .survey()
+        .survey(null)
         .onSuccess(pool -> {
           long freeBytes = pool.roomBytes();
           pass.tally()

@@ -32,7 +32,6 @@ import java.util.List;
 import java.util.function.BiFunction;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
 
 /// What a pass of a move does with the buckets: it plans, moves what applications can do without,
 /// moves the rest for the finish, or verifies what is left at the source.
@@ -53,7 +52,7 @@ final class MovePass {
   private final SpaceReserve reserve;
   private final BiFunction<String, BucketWork, Future<?>> opener;
   private final PassReport start;
-  private @Nullable MovePlanner planner;
+  private final MovePlans plans;
 
   /// @param opener prepares a bucket, runs the work and reports what concerns only that bucket
   MovePass(
@@ -66,6 +65,7 @@ final class MovePass {
     this.reserve = reserve;
     this.opener = opener;
     start = pass.tally().checkpoint();
+    plans = new MovePlans(pass, reserve);
   }
 
   private interface ResumableWork {
@@ -104,15 +104,20 @@ final class MovePass {
   }
 
   private Future<Void> finish(List<String> names, List<Integer> remaining) {
-    var check = new FinishSpaceCheck(pass, reserve);
+    var check = new FinishSpaceCheck(pass, plans);
     return (checksSpace(pass) ? check.run(names, opener) : Future.succeededFuture(true))
-        .compose(fits ->
-            fits
-                ? sweep(
-                        remaining.stream().map(names::get).filter(check::mayHaveCopies).toList(),
-                        Sweep.COPIED)
-                    .compose(_ -> resume(names, remaining, this::moveRest))
-                : Future.succeededFuture());
+        .compose(fits -> {
+          if (!fits || remaining.isEmpty()) {
+            return Future.succeededFuture();
+          }
+          if (start.bucket() == null) {
+            // It is saved with the first deletion, after which another attempt must go on.
+            pass.tally().advance(0, names.getFirst(), null);
+          }
+          var withCopies = remaining.stream().map(names::get).filter(check::mayHaveCopies).toList();
+          return sweep(withCopies, Sweep.COPIED)
+              .compose(_ -> resume(names, remaining, this::moveRest));
+        });
   }
 
   /// Asks the source for the outcome of a deletion whose response a crash has lost.
@@ -343,7 +348,7 @@ final class MovePass {
 
   private Future<?> plan(BucketContext bucket, BucketPreparation preparation) {
     return guard(bucket, preparation)
-        .compose(_ -> planner())
+        .compose(_ -> plans.plannerOf(preparation.bucket()))
         .compose(sums ->
             new SourceKeyWalker(
                     pass, bucket, (source, local) -> planKey(sums, bucket, source, local))
@@ -353,12 +358,6 @@ final class MovePass {
                       count(pass, page);
                       return Future.succeededFuture(true);
                     }));
-  }
-
-  private Future<MovePlanner> planner() {
-    return planner != null
-        ? Future.succeededFuture(planner)
-        : reserve.createPlanner().onSuccess(created -> planner = created);
   }
 
   private Future<?> planKey(
@@ -417,8 +416,8 @@ final class MovePass {
   }
 
   private Future<?> reportPlan() {
-    return planner()
-        .map(MovePlanner::plan)
+    return plans
+        .combine()
         .compose(plan -> {
           pass.tally().setPlan(plan);
           if (plan.missingBytes() > 0) {

@@ -12,7 +12,6 @@ import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.storage.importer.move.CopyDestination;
-import io.kintsugi.storage.importer.move.MovePlanner;
 import io.kintsugi.storage.importer.move.SharedDisks;
 import io.kintsugi.storage.importer.move.SharedDisks.Disk;
 import io.vertx.core.Future;
@@ -42,10 +41,11 @@ final class SpaceReserve {
 
   private static final int CONCURRENT_PROBES = 16;
 
-  /// The space for new buckets.
+  /// The space for the copies of a bucket.
   ///
+  /// @param origins the ids of those in service
   /// @param freeBytes with parity and without the reserve; `Long.MAX_VALUE` if there is no limit
-  record PoolSurvey(ErasureLayout layout, long freeBytes, SharedDisks shared) {
+  record PoolSurvey(ErasureLayout layout, Set<String> origins, long freeBytes, SharedDisks shared) {
     long roomBytes() {
       return Math.min(freeBytes, shared.roomBytes());
     }
@@ -204,16 +204,17 @@ final class SpaceReserve {
         .findFirst();
   }
 
-  /// Whether the source is MinIO is known only after the settings of a bucket have been read.
-  Future<MovePlanner> createPlanner() {
-    long limit = pass.row().pace().bytesPerSecond();
-    return survey()
-        .map(pool -> new MovePlanner(pool.layout(), pool.shared(), pool.freeBytes(), limit));
-  }
-
-  Future<PoolSurvey> survey() {
-    return measure(null)
-        .map(destination -> new PoolSurvey(destination.layout(), destination.freeBytes(), shared))
+  /// Surveys the space for a bucket, or with null for a new one.
+  Future<PoolSurvey> survey(@Nullable Bucket target) {
+    return measure(target)
+        .map(destination ->
+            new PoolSurvey(
+                destination.layout(),
+                destination.origins().stream()
+                    .map(each -> each.state().id())
+                    .collect(Collectors.toSet()),
+                destination.freeBytes(),
+                shared))
         // The next copy may go to another class.
         .andThen(_ -> measuredNanos = null);
   }

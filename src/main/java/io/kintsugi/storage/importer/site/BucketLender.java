@@ -184,7 +184,15 @@ final class BucketLender {
   /// A key that could not be copied holds the replica back only until the primary deletes it.
   private Future<?> requireNoGap(RestoreOrder order) {
     var request = order.request();
-    return bus.request(SiteBacklogContract.FIND_GAP, new FindGap(request.bucket(), request.to()))
+    var to = request.to();
+    Future<FindGap> period =
+        to == null
+            ? findHistory(request.bucket(), null)
+                .map(history ->
+                    new FindGap(request.bucket(), history.earliest(), term.clock().instant()))
+            : Future.succeededFuture(new FindGap(request.bucket(), to, to));
+    return period
+        .compose(search -> bus.request(SiteBacklogContract.FIND_GAP, search))
         .map(gap -> {
           if (gap.since() != null && gap.until() != null) {
             request

@@ -528,13 +528,20 @@ class SiteFollowerIT {
     assertThatThrownBy(() -> onLoop(() -> follower.awaitCaughtUp(Duration.ZERO)))
         .hasMessageContainingAll("photos/a", "by force", "rejoin");
     assertKeys("abcdefghijkl");
+    awaitStatus(_ -> catalog.sql("SELECT count(*) FROM site_backlog WHERE attempts >= 4") == 1);
     lose("a", CursorState.VALID);
     assertCaughtUp("bcdefghijkl", 0);
     assertThat(onLoop(follower::status).completeUpTo()).isAfter(written);
-    assertThat(catalog.call(SiteBacklogContract.FIND_GAP, new FindGap(BUCKET, written)).until())
+    assertThat(
+            catalog
+                .call(SiteBacklogContract.FIND_GAP, new FindGap(BUCKET, written, written))
+                .until())
         .isAfter(written);
     assertThat(
-            catalog.call(SiteBacklogContract.FIND_GAP, new FindGap(BUCKET, Instant.now())).until())
+            catalog
+                .call(
+                    SiteBacklogContract.FIND_GAP, new FindGap(BUCKET, Instant.now(), Instant.now()))
+                .until())
         .isNull();
   }
 }
