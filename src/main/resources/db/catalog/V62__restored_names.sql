@@ -21,8 +21,8 @@ BEGIN
 END $$;
 
 -- When a version of a deleted bucket lost its key by a rename, or NULL. S3 has no rename, so that is
--- a delete or a delete marker within a minute of a copy. The copy must then last for longer than
--- it had, or the delete more likely began the removal of both.
+-- a delete or a delete marker within a minute of a copy. The copy, or a later name of its data,
+-- must then last for longer than it had, or the delete more likely began the removal of both.
 CREATE FUNCTION renamed_at(id uuid) RETURNS timestamptz LANGUAGE plpgsql STABLE STRICT
 SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET enable_bitmapscan = off AS $$
 BEGIN
@@ -36,5 +36,6 @@ BEGIN
        SELECT FROM other_retained_names(id) c
         WHERE c.since > coalesce(v.committed, v.created)
           AND c.since BETWEEN e.ended - interval '1 minute' AND e.ended
-          AND c.deleted_at - e.ended > e.ended - c.since));
+          AND (SELECT max(l.deleted_at) FROM other_retained_names(id) l WHERE l.since >= c.since)
+              - e.ended > e.ended - c.since));
 END $$;
