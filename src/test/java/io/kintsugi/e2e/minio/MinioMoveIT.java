@@ -544,8 +544,8 @@ class MinioMoveIT {
   void finishThatWouldStopHalfwayDeletesNothing() throws Exception {
     old.createBucket("halfway");
     put("halfway", "a", "fits");
-    old.put("halfway", "b", new byte[4 << 20]);
-    run(0, "buckets add halfway --quota 1MB");
+    old.put("halfway", "b", new byte[300_000]);
+    run(0, "buckets add halfway --quota 100KB");
     var options = "--move --merge --bucket halfway";
     assertThat(run(1, "import start --dry-run " + options + " " + minio.url()))
         .contains("would exceed the quota", "It does not fit");
@@ -553,7 +553,7 @@ class MinioMoveIT {
     assertThat(run(1, "import finish " + id)).contains("would exceed the quota");
 
     run(0, "buckets set halfway --quota none");
-    disks.fill(2, DISK_BYTES / 20 + (1 << 20));
+    disks.fill(2, DISK_BYTES / 25);
     try {
       run(0, "import finish --detach " + id);
       await()
@@ -563,7 +563,9 @@ class MinioMoveIT {
     } finally {
       disks.free(2);
     }
-    run(0, "import status --wait " + id);
+    await()
+        .atMost(Duration.ofSeconds(30))
+        .until(() -> status(id).path("state").asText().equals("finished"));
     assertThat(listHere("halfway")).hasSize(2);
   }
 
