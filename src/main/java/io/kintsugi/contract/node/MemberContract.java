@@ -101,11 +101,13 @@ public final class MemberContract {
   /// @param clockSuspect whether the clock has gone back or differs from the database's
   /// @param dateUnconfirmed whether expiry and locks wait for an operator to confirm the date
   /// @param databaseCertificateExpires of the `sslcert` with which the node logs in
+  /// @param machine is equal for nodes that run on one kernel
   public record HostCondition(
       @Nullable Long freeBytes,
       @Nullable Boolean clockSuspect,
       @Nullable Boolean dateUnconfirmed,
-      @Nullable Instant databaseCertificateExpires) {}
+      @Nullable Instant databaseCertificateExpires,
+      @Nullable String machine) {}
 
   /// Deployment result of one verticle.
   ///

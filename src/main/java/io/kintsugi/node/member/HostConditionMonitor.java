@@ -2,6 +2,7 @@ package io.kintsugi.node.member;
 
 import io.kintsugi.common.config.TlsCertificate;
 import io.kintsugi.common.filesystem.TextFiles;
+import io.kintsugi.common.placement.LocalMachine;
 import io.kintsugi.contract.catalog.CatalogClockContract;
 import io.kintsugi.contract.catalog.CatalogClockContract.CheckClock;
 import io.kintsugi.contract.catalog.CatalogClockContract.ClockVerdict;
@@ -27,7 +28,7 @@ final class HostConditionMonitor {
   private final RuntimeEnvironment env;
   private final Path dataDir;
   private final @Nullable Path databaseCertificate;
-  private HostCondition latest = new HostCondition(null, null, null, null);
+  private HostCondition latest = new HostCondition(null, null, null, null, null);
 
   HostConditionMonitor(
       Vertx vertx, RuntimeEnvironment env, Path dataDir, @Nullable Path databaseCertificate) {
@@ -45,14 +46,18 @@ final class HostConditionMonitor {
   void start() {
     var freeBytes = read(dataDir, HostConditionMonitor::measureFreeBytes);
     var expiry = read(databaseCertificate, HostConditionMonitor::readExpiry);
-    Future.join(freeBytes, checkClock(), expiry)
+    var machine =
+        vertx.executeBlocking(
+            () -> LocalMachine.isSimulated() ? null : LocalMachine.findName().orElse(null), false);
+    Future.join(freeBytes, checkClock(), expiry, machine)
         .onComplete(_ -> {
           latest =
               new HostCondition(
                   freeBytes.result(),
                   latest.clockSuspect(),
                   latest.dateUnconfirmed(),
-                  expiry.result());
+                  expiry.result(),
+                  machine.result());
           env.after(INTERVAL, this::start);
         });
   }
@@ -67,7 +72,8 @@ final class HostConditionMonitor {
                     latest.freeBytes(),
                     clock.succeeded() ? clock.result().suspect() : null,
                     clock.succeeded() ? clock.result().unconfirmed() : null,
-                    latest.databaseCertificateExpires()));
+                    latest.databaseCertificateExpires(),
+                    latest.machine()));
   }
 
   private interface PathReader<T> {

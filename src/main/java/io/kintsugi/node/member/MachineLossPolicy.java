@@ -6,6 +6,7 @@ import static io.kintsugi.contract.node.ClusterContract.Survival.YES;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.health.QuorumCheck;
+import io.kintsugi.common.placement.OriginHardware;
 import io.kintsugi.common.placement.OriginRank;
 import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.catalog.CatalogContract.BucketList;
@@ -26,7 +27,9 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Decides whether reads and writes would go on after the loss of any one machine. It judges the
@@ -60,6 +63,7 @@ final class MachineLossPolicy {
     if (seen != null) {
       judgeNodes(seen.nodes());
       judgeLinks(seen.responding());
+      judgeMachines(seen);
     }
     findings.addAll(monitorFindings);
     if (seen != null) {
@@ -121,6 +125,31 @@ final class MachineLossPolicy {
         }
       }
     }
+  }
+
+  /// The other rules take each node and each share for a machine of its own.
+  private void judgeMachines(Observation seen) {
+    var nodesByMachine = new TreeMap<String, List<String>>();
+    for (var node : seen.responding()) {
+      var machine = node.host() == null ? null : node.host().machine();
+      if (machine != null && reachable.contains(node.node())) {
+        nodesByMachine.computeIfAbsent(machine, _ -> new ArrayList<>()).add("node " + node.node());
+      }
+    }
+    nodesByMachine.forEach((machine, nodes) -> {
+      var server = OriginHardware.ofServerOn(machine);
+      var shares =
+          seen.origins().stream()
+              .filter(origin -> OriginHardware.partsOf(origin.hardware()).contains(server))
+              .map(origin -> "origin " + origin.id());
+      var held = Stream.concat(nodes.stream(), shares).sorted().toList();
+      if (held.size() > 1) {
+        add(
+            reachable.size() - nodes.size() < MIN_MACHINES - 1 ? NO : UNKNOWN,
+            "One machine holds %s.".formatted(String.join(", ", held)),
+            "They fail together. Give each a machine of its own.");
+      }
+    });
   }
 
   private void judgeDatabase(@Nullable DatabaseStatus database) {

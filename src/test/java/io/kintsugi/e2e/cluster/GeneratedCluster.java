@@ -9,6 +9,7 @@ import io.kintsugi.e2e.support.NodeS3Client;
 import io.kintsugi.e2e.support.ReleaseInstallation;
 import io.kintsugi.e2e.support.RunningNode;
 import io.kintsugi.e2e.support.S3Gateway;
+import io.kintsugi.e2e.support.SimulatedHardware;
 import java.io.IOException;
 import java.net.http.HttpClient;
 import java.nio.file.Files;
@@ -216,18 +217,18 @@ final class GeneratedCluster {
     return !readPatroniKey("members/" + machine.name()).contains("nofailover");
   }
 
-  /// Saves CPU time in the same way as [RunningNode].
+  /// Saves CPU time in the same way as [RunningNode], and hides that the machines share a kernel.
   private static void economize(Path config) throws IOException {
     Files.writeString(config.resolve("verticles.json"), RunningNode.verticlesWithoutAnalytics());
     Files.writeString(
         config.resolve("kintsugi.env"),
         """
-        JDK_JAVA_OPTIONS="%s"
+        JDK_JAVA_OPTIONS="%s %s"
         KINTSUGI_HEAP=768m
         KINTSUGI_ACCEPT_RISK=unmounted-disk
         KINTSUGI_VERTICLES=/etc/kintsugi/verticles.json
         """
-            .formatted(RunningNode.FAST_LAUNCHER_OPTIONS));
+            .formatted(RunningNode.FAST_LAUNCHER_OPTIONS, SimulatedHardware.JVM_OPTION));
   }
 
   /// Accepts the blank disks of a reinstalled machine, once its node has reported them.

@@ -149,6 +149,11 @@ class FailureDomainIT {
               assertThat(safety(node).findValuesAsText("code"))
                   .contains("shared-device")
                   .doesNotContain("objects-concentrated"));
+      await()
+          .atMost(TIMEOUT)
+          .untilAsserted(() ->
+              assertThat(node.rest().get("/status/health").path("machine_loss").toString())
+                  .contains("One machine holds node n1, node n2."));
       assertReadable(cluster.node("n2"), List.of("auto"));
     }
   }

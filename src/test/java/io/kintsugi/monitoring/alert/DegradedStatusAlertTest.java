@@ -108,7 +108,9 @@ class DegradedStatusAlertTest {
       stub(call, new SubsystemStatus("", RunState.IDLE, AT, null));
     }
     stub(RuntimeSettingsContract.GET_POLICIES, RestBusStubs.policies(RunState.RUNNING));
-    stub(MemberContract.GET_NODE, node(null, new HostCondition(100 * GIB, false, false, null)));
+    stub(
+        MemberContract.GET_NODE,
+        node(null, new HostCondition(100 * GIB, false, false, null, null)));
     stub(CatalogOriginContract.GET_CLUSTER, new Cluster("c".repeat(32), AT, false, null));
     stub(OriginContract.LIST_ORIGINS, origins(HealthStatus.HEALTHY, MarkerState.OURS, null));
     stub(OriginFileReadContract.LIST_FILE_ORIGINS, new Origins(List.of()));
@@ -246,13 +248,16 @@ class DegradedStatusAlertTest {
     var soon = now.plus(Duration.ofDays(3));
     var nodeInfo = MemberContract.GET_NODE;
     assertRaises(
-        nodeInfo, node(null, new HostCondition(GIB, false, false, null)), "DataDirectoryFilling");
-    assertRaises(nodeInfo, node(null, new HostCondition(null, true, false, null)), "ClockSuspect");
+        nodeInfo,
+        node(null, new HostCondition(GIB, false, false, null, null)),
+        "DataDirectoryFilling");
     assertRaises(
-        nodeInfo, node(null, new HostCondition(null, false, true, null)), "DateUnconfirmed");
+        nodeInfo, node(null, new HostCondition(null, true, false, null, null)), "ClockSuspect");
+    assertRaises(
+        nodeInfo, node(null, new HostCondition(null, false, true, null, null)), "DateUnconfirmed");
     assertRaises(
         nodeInfo,
-        node(null, new HostCondition(null, null, false, soon)),
+        node(null, new HostCondition(null, null, false, soon, null)),
         "DatabaseCertificateExpiring");
     assertRaises(
         OriginContract.LIST_ORIGINS,

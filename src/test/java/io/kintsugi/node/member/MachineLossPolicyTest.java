@@ -2,6 +2,7 @@ package io.kintsugi.node.member;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.common.placement.OriginHardware;
 import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
@@ -18,8 +19,11 @@ import io.kintsugi.contract.node.DatabaseContract.CommitMode;
 import io.kintsugi.contract.node.DatabaseContract.DatabaseStatus;
 import io.kintsugi.contract.node.DatabaseContract.Replication;
 import io.kintsugi.contract.node.DatabaseContract.Standby;
+import io.kintsugi.contract.node.MemberContract.HostCondition;
 import io.kintsugi.contract.node.MemberContract.NodeInfo;
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.gateway.rest.RestBusStubs;
 import io.kintsugi.testing.TopologyFixture;
 import java.io.IOException;
@@ -119,6 +123,37 @@ class MachineLossPolicyTest {
         new NodeInfo("n2", "1", NOW, true, false, List.of(), Map.of(), null, null, List.of("n1")));
 
     assertVerdict(Survival.NO, "n2 does not reach n3");
+  }
+
+  private void runOn(String machine, String... nodes) {
+    reachable.addAll(List.of(nodes));
+    var host = new HostCondition(null, null, null, null, machine);
+    var peers = List.of("n1", "n2", "n3", "n4");
+    for (var node : nodes) {
+      responding.add(
+          new NodeInfo(node, "1", NOW, true, false, List.of(), Map.of(), null, host, peers));
+    }
+  }
+
+  @Test
+  void nodesOnOneMachineFailTogether() {
+    runOn("machine a", "n1");
+    runOn("machine b", "n2");
+    assertThat(judge().survives()).isEqualTo(Survival.YES);
+    runOn("machine b", "n3");
+    assertVerdict(Survival.NO, "One machine holds node n2, node n3.");
+    runOn("machine c", "n4");
+    assertVerdict(Survival.UNKNOWN, "One machine holds node n2, node n3.");
+  }
+
+  @Test
+  void shareOnTheMachineOfANodeFailsWithIt() {
+    runOn("machine a", "n1");
+    origins.add(
+        TopologyFixture.origin("nas", OriginKind.SFTP, HealthStatus.HEALTHY)
+            .withHardware("server nas, " + OriginHardware.ofServerOn("machine a")));
+
+    assertVerdict(Survival.UNKNOWN, "One machine holds node n1, origin nas.");
   }
 
   @Test

@@ -1,24 +1,19 @@
 package io.kintsugi.storage.driver.local;
 
 import io.kintsugi.common.filesystem.MountTable;
+import io.kintsugi.common.placement.LocalMachine;
 import io.kintsugi.common.placement.OriginHardware;
 import io.netty.util.NetUtil;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /// Finds the [hardware][OriginHardware] behind a directory or a host name. All methods block.
-///
-/// Nodes recognize a common machine by the boot id of its kernel. Containers share that, whereas
-/// clones of a machine or image, whose machine ids and disk serials may be equal, do not.
 public final class HardwareProbe {
-  private static final Path BOOT_ID = Path.of("/proc/sys/kernel/random/boot_id");
-
   private final BlockDevices devices;
   private final List<String> owners;
 
@@ -31,7 +26,8 @@ public final class HardwareProbe {
   public static String ofDirectory(Path directory, String node) throws IOException {
     var probe =
         new HardwareProbe(
-            BlockDevices.SYSTEM, Stream.concat(Stream.of(node), findMachine()).toList());
+            BlockDevices.SYSTEM,
+            Stream.concat(Stream.of(node), LocalMachine.findName().stream()).toList());
     var table = MountTable.entries();
     var holder = MountTable.findHolder(directory.toRealPath(), table);
     var server = holder == null ? null : OriginHardware.ofMount(holder.mount());
@@ -83,20 +79,12 @@ public final class HardwareProbe {
           parts.add(OriginHardware.ofServer(NetUtil.toAddressString(address)));
         }
         if (loopback || NetworkInterface.getByInetAddress(address) != null) {
-          findMachine().map(OriginHardware::ofServerOn).forEach(parts::add);
+          LocalMachine.findName().map(OriginHardware::ofServerOn).ifPresent(parts::add);
         }
       }
     } catch (IOException _) {
       // The origin's health check reports a name that does not resolve.
     }
     return List.copyOf(parts);
-  }
-
-  private static Stream<String> findMachine() {
-    try {
-      return Stream.of(OriginHardware.nameOfMachine(Files.readString(BOOT_ID)));
-    } catch (IOException _) {
-      return Stream.empty();
-    }
   }
 }

@@ -1,6 +1,7 @@
 package io.kintsugi.storage.origin.registry;
 
 import io.kintsugi.common.filesystem.MountCheck;
+import io.kintsugi.common.placement.LocalMachine;
 import io.kintsugi.common.placement.OriginHardware;
 import io.kintsugi.common.placement.StorageClassCache;
 import io.kintsugi.common.placement.StorageClasses;
@@ -104,8 +105,7 @@ public final class OriginRegistry {
   private final HardwareTracker hardware = new HardwareTracker();
   private final ServerAddresses servers;
 
-  /// For tests, in which directories and loopback ports stand in for disks and servers.
-  private final boolean simulatesHardware = Boolean.getBoolean("kintsugi.test.simulatedHardware");
+  private final boolean simulatesHardware = LocalMachine.isSimulated();
 
   private List<OriginDefinition> configuredDefinitions = List.of();
   private Map<String, String> foundPaths = Map.of();
