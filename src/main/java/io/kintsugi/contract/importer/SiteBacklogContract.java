@@ -43,7 +43,8 @@ public final class SiteBacklogContract {
     /// Such a key, once it has turned out to need a long transfer.
     LARGE,
     /// Such a key, if it has only been deleted. It waits for the copies that were due when it got
-    /// here, since one of them may be its new name.
+    /// here, since one of them may be its new name. Each [AddBacklog] that names its content starts
+    /// that wait again.
     DELETED,
     /// A key that a comparison has found, or that keeps failing.
     FOUND,
@@ -83,8 +84,26 @@ public final class SiteBacklogContract {
     }
   }
 
+  /// An item in the backlog.
+  ///
+  /// @param content identifies the ETag that a deletion removes, until a key with that ETag is
+  ///   copied. In the outcome of work that is done, it identifies the key's current ETag.
   public record BacklogEntry(
-      long id, long revision, BacklogItem item, int attempts, @Nullable ImportIssue issue) {}
+      long id,
+      long revision,
+      BacklogItem item,
+      int attempts,
+      @Nullable ImportIssue issue,
+      @Nullable Long content) {
+    public BacklogEntry(
+        long id, long revision, BacklogItem item, int attempts, @Nullable ImportIssue issue) {
+      this(id, revision, item, attempts, issue, null);
+    }
+
+    public BacklogEntry withContent(@Nullable Long value) {
+      return new BacklogEntry(id, revision, item, attempts, issue, value);
+    }
+  }
 
   /// Empties the backlog and sets the position.
   public record ResetBacklog(String position, long epoch) {}
@@ -94,15 +113,23 @@ public final class SiteBacklogContract {
   /// @param paused the buckets whose new entries wait for [TakeBacklog#retry]
   /// @param expected the stored position, or the request fails with UNAVAILABLE
   /// @param position is stored in the same transaction, unless it is null
+  /// @param written the [BacklogEntry#content] of the versions that the items' keys have got
   public record AddBacklog(
       List<BacklogItem> items,
       List<String> paused,
       @Nullable String expected,
       @Nullable String position,
-      long epoch) {
+      long epoch,
+      @Nullable List<Long> written) {
     public AddBacklog {
       items = List.copyOf(items);
       paused = List.copyOf(paused);
+      written = written == null ? null : List.copyOf(written);
+    }
+
+    /// Adds items that are not from the feed.
+    public static AddBacklog of(List<BacklogItem> items, List<String> paused, long epoch) {
+      return new AddBacklog(items, paused, null, null, epoch, null);
     }
   }
 

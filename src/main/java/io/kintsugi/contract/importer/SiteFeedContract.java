@@ -135,6 +135,8 @@ public final class SiteFeedContract {
   /// @param identities whether users, keys, policies, user quotas or the role may have changed
   /// @param upTo every write that was acknowledged before this time is at or before `next`
   /// @param behind the number of log entries after `next`
+  /// @param etags those of the live versions that the page's changes have written; null if the
+  ///   primary's release does not send them
   public record SiteChanges(
       CursorState state,
       List<DirtyKey> keys,
@@ -142,15 +144,28 @@ public final class SiteFeedContract {
       boolean identities,
       FeedCursor next,
       Instant upTo,
-      long behind) {
+      long behind,
+      @Nullable List<String> etags) {
     public SiteChanges {
       keys = List.copyOf(keys);
       buckets = List.copyOf(buckets);
+      etags = etags == null ? null : List.copyOf(etags);
+    }
+
+    public SiteChanges(
+        CursorState state,
+        List<DirtyKey> keys,
+        List<DirtyBucket> buckets,
+        boolean identities,
+        FeedCursor next,
+        Instant upTo,
+        long behind) {
+      this(state, keys, buckets, identities, next, upTo, behind, List.of());
     }
 
     public SiteChanges noLaterThan(Instant now) {
       var time = upTo.isAfter(now) ? now : upTo;
-      return new SiteChanges(state, keys, buckets, identities, next, time, behind);
+      return new SiteChanges(state, keys, buckets, identities, next, time, behind, etags);
     }
   }
 

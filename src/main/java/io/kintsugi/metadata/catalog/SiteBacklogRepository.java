@@ -35,8 +35,10 @@ import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.time.ZoneOffset;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /// Stores a replica's position and backlog.
 final class SiteBacklogRepository {
@@ -61,12 +63,23 @@ final class SiteBacklogRepository {
       RETURNING key, absence
       """;
 
-  /// Records a gap when a key that kept failing, or had SSE-C, is through.
+  /// The content may have been renamed again, so its deletion waits for the new entries too.
+  private static final String EXTEND_WAIT =
+      "UPDATE site_backlog SET due = greatest(due, now())"
+          + " WHERE lane = 'deleted' AND content = ANY($1::bigint[])";
+
+  /// Otherwise a client that keeps writing the same content would hold its deletions up for good.
+  private static final String LIMIT_WAIT =
+      "UPDATE site_backlog SET content = NULL WHERE lane = 'deleted' AND content = ANY($1::bigint[])";
+
+  /// Records a gap when a key that kept failing, or had SSE-C, is through. Returns a row for each
+  /// gap that is new.
   private static final String FINISH =
       """
       WITH o AS (
         SELECT * FROM json_to_recordset($1::text::json) AS o(id bigint, revision bigint, lane text,
-          since timestamptz, scan text, attempts int, issue text, delay bigint)),
+          since timestamptz, scan text, attempts int, issue text, delay bigint,
+          content bigint)),
       done AS (
         DELETE FROM site_backlog b USING o
          WHERE b.id = o.id AND b.revision = o.revision AND o.delay IS NULL RETURNING b.id),
@@ -76,16 +89,36 @@ final class SiteBacklogRepository {
          WHERE b.issue IS NOT NULL AND o.issue IS NULL AND key <> ''
            AND (b.attempts >= 4 OR b.issue::json ->> 'code' = '%s')
          GROUP BY bucket
-        ON CONFLICT (bucket, day) DO UPDATE SET since = least(g.since, excluded.since), until = now())
-      UPDATE site_backlog b
-         SET lane = CASE WHEN o.lane = 'deleted' AND b.revision <> o.revision THEN 'changed'
-                         ELSE o.lane END,
-             since = o.since, attempts = o.attempts, issue = o.issue,
-             scan = CASE WHEN b.revision = o.revision THEN o.scan ELSE b.scan END,
-             due = now() + CASE WHEN b.revision = o.revision THEN o.delay ELSE 0 END * interval '1ms'
-        FROM o WHERE b.id = o.id AND b.id NOT IN (SELECT id FROM done)
+        ON CONFLICT (bucket, day) DO UPDATE SET since = least(g.since, excluded.since), until = now()
+        RETURNING xmax = 0 AS fresh),
+      remaining AS (
+        UPDATE site_backlog b
+           SET lane = CASE WHEN o.lane = 'deleted' AND b.revision <> o.revision THEN 'changed'
+                           ELSE o.lane END,
+               since = o.since, attempts = o.attempts, issue = o.issue,
+               scan = CASE WHEN b.revision = o.revision THEN o.scan ELSE b.scan END,
+               content = CASE WHEN b.lane = 'deleted' THEN b.content ELSE o.content END,
+               due = now() + CASE WHEN b.revision = o.revision THEN o.delay ELSE 0 END * interval '1ms'
+          FROM o WHERE b.id = o.id AND b.id NOT IN (SELECT id FROM done))
+      SELECT FROM gaps WHERE fresh
       """
           .formatted(ImportIssueCode.CUSTOMER_KEY.label());
+
+  /// Drops the gaps of purged buckets. A restore of any other can reach back to its creation, so
+  /// its gaps beyond the latest 100 are merged into the last of those.
+  private static final String TRIM_GAPS =
+      """
+      WITH ranked AS (
+        SELECT bucket, day, row_number() OVER (PARTITION BY bucket ORDER BY day DESC) AS n,
+               min(since) OVER (PARTITION BY bucket ORDER BY day) AS earliest,
+               EXISTS (SELECT FROM bucket b WHERE g.bucket IN (b.name, b.deleted_name)) AS restorable
+          FROM site_gap g),
+      merged AS (
+        UPDATE site_gap g SET since = earliest FROM ranked r
+         WHERE (g.bucket, g.day) = (r.bucket, r.day) AND restorable AND n = 100 AND since > earliest)
+      DELETE FROM site_gap g USING ranked r
+       WHERE (g.bucket, g.day) = (r.bucket, r.day) AND (n > 100 OR NOT restorable)
+      """;
 
   private static final String END_REJOIN =
       """
@@ -198,23 +231,39 @@ final class SiteBacklogRepository {
                         throw KintsugiException.unavailable(
                             "The replica's stored position has changed");
                       }
-                      return Database.run(
-                          tx, ADD, items.encode(), request.paused().toArray(String[]::new));
-                    }))
+                      return updateDeletions(tx, EXTEND_WAIT, request.written());
+                    })
+                    .compose(_ ->
+                        Database.run(
+                            tx, ADD, items.encode(), request.paused().toArray(String[]::new))))
         .map(rows -> rows.stream().filter(row -> row.getInteger("absence") > 0))
         .map(rows -> new KeyPage(rows.map(row -> row.getString("key")).toList()));
   }
 
+  private static Future<Void> updateDeletions(
+      SqlConnection tx, String sql, @Nullable List<Long> contents) {
+    if (contents == null || contents.isEmpty()) {
+      return Future.succeededFuture();
+    }
+    Database.useCustomPlans(tx);
+    return Database.run(tx, sql, (Object) contents.toArray(Long[]::new)).mapEmpty();
+  }
+
   private Future<BacklogEntries> take(TakeBacklog request) {
     var outcomes = new JsonArray();
+    var copied = new ArrayList<Long>();
     for (var outcome : request.outcomes()) {
       var entry = outcome.entry();
+      if (outcome.delayMillis() == null && entry.content() != null) {
+        copied.add(entry.content());
+      }
       outcomes.add(
           toJson(entry.item())
               .put("id", entry.id())
               .put("revision", entry.revision())
               .put("attempts", entry.attempts())
               .put("issue", entry.issue() == null ? null : JsonCodec.encodeToString(entry.issue()))
+              .put("content", entry.content())
               .put("delay", outcome.delayMillis()));
     }
     var limits = new JsonObject();
@@ -235,6 +284,9 @@ final class SiteBacklogRepository {
               Database.useCustomPlans(tx);
               Database.preferIndexOrder(tx);
               return Database.run(tx, FINISH, outcomes.encode())
+                  .compose(gaps ->
+                      gaps.size() == 0 ? Future.succeededFuture() : Database.run(tx, TRIM_GAPS))
+                  .compose(_ -> updateDeletions(tx, LIMIT_WAIT, copied))
                   .compose(_ -> Database.run(tx, END_REJOIN, rejoining))
                   .compose(_ -> Database.run(tx, RETRY, request.retry(), paused))
                   .compose(_ -> Database.run(tx, TAKE, limits.encode(), busy, paused));
@@ -302,7 +354,8 @@ final class SiteBacklogRepository {
             RULES.get(row.getInteger("rule")),
             row.getString("scan")),
         row.getInteger("attempts"),
-        issue == null ? null : JsonCodec.decode(issue, ImportIssue.class));
+        issue == null ? null : JsonCodec.decode(issue, ImportIssue.class),
+        row.getLong("content"));
   }
 
   private <T> Future<T> write(long epoch, Function<SqlConnection, Future<T>> statements) {

@@ -134,6 +134,9 @@ class SiteFeedIT {
     assertThat(page.buckets())
         .extracting(DirtyBucket::bucket, DirtyBucket::deleted)
         .containsExactly(tuple("again", true), tuple("old", false));
+    var live = histories("named", "", "ü\"\\u0000").histories().getFirst().versions();
+    assertThat(page.etags()).containsExactly(live.getFirst().etag());
+    assertThat(changes(start, "again").etags()).isEmpty();
     assertThat(page.identities()).isFalse();
     assertThat(page.next()).isEqualTo(changes(null).next());
     assertThat(changes(start, "again").keys()).isEmpty();

@@ -10,6 +10,7 @@ import io.kintsugi.contract.importer.SiteFeedContract.SiteChanges;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SynchronousReplication;
+import io.kintsugi.metadata.catalog.digest.DigestColumns;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -17,6 +18,7 @@ import io.vertx.sqlclient.SqlConnection;
 import java.time.Instant;
 import java.time.OffsetDateTime;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -55,10 +57,11 @@ public final class SiteChangeQuery {
       """
       SELECT seq, kind, at, b.key, coalesce(b.bucket, b.name, CASE WHEN b."table" = 'policy'
                THEN substring(b."keyJson"::json ->> 'name' FROM '^retention/(.*)') END) AS bucket,
-             (b."table" ^@ 'access.' OR b."table" IN ('user_quota', 'site')) IS TRUE AS identities
+             (b."table" ^@ 'access.' OR b."table" IN ('user_quota', 'site')) IS TRUE AS identities,
+             CASE WHEN kind = ANY($4) THEN b."versionId" END AS written_id
         FROM (SELECT * FROM change WHERE seq > $1 ORDER BY seq LIMIT $3) c,
              json_to_record(CASE WHEN kind = ANY($2) THEN body ELSE '{}' END)
-               AS b(bucket text, key text, name text, "table" text, "keyJson" text)
+               AS b(bucket text, key text, name text, "table" text, "keyJson" text, "versionId" text)
        ORDER BY seq
       """;
 
@@ -66,6 +69,8 @@ public final class SiteChangeQuery {
   private static final String NAMED_PAGE =
       """
       SELECT seq, kind, at, key, identities,
+             (SELECT etag FROM version
+               WHERE version_id = written_id::uuid AND deleted_seq IS NULL) AS etag,
              CASE WHEN bucket = ANY((SELECT excluded FROM site)::text[]) THEN NULL ELSE bucket END AS bucket
         FROM (%s) page ORDER BY seq
       """
@@ -85,6 +90,11 @@ public final class SiteChangeQuery {
               ChangeKind.OBJECT_DELETED,
               ChangeKind.VERSION_ATTRIBUTES_SET,
               ChangeKind.ROW_CHANGED)
+          .map(ChangeKind::storedName)
+          .toList();
+
+  private static final List<String> WRITES =
+      Stream.of(ChangeKind.OBJECT_COMMITTED, ChangeKind.UPLOAD_COMPLETED, ChangeKind.VERSION_SHARED)
           .map(ChangeKind::storedName)
           .toList();
 
@@ -124,7 +134,13 @@ public final class SiteChangeQuery {
           new SiteChanges(log.state(), List.of(), List.of(), lost, log.end(), log.now(), 0));
     }
     long limit = SiteFeedContract.MAX_KEYS;
-    return Database.run(tx, NAMED_PAGE, cursor.seq(), KINDS.toArray(String[]::new), limit)
+    return Database.run(
+            tx,
+            NAMED_PAGE,
+            cursor.seq(),
+            KINDS.toArray(String[]::new),
+            limit,
+            WRITES.toArray(String[]::new))
         .map(rows -> toChanges(rows, Set.copyOf(request.buckets()), log));
   }
 
@@ -158,6 +174,7 @@ public final class SiteChangeQuery {
   private static SiteChanges toChanges(RowSet<Row> rows, Set<String> scope, LogPosition log) {
     var keys = new LinkedHashMap<String, DirtyKey>();
     var buckets = new LinkedHashMap<String, DirtyBucket>();
+    var etags = new LinkedHashSet<String>();
     for (var row : rows) {
       var bucket = row.getString("bucket");
       if (bucket == null || !SiteFeedContract.isInScope(scope, bucket)) {
@@ -167,6 +184,9 @@ public final class SiteChangeQuery {
       var at = row.getOffsetDateTime("at").toInstant();
       if (key != null) {
         keys.putIfAbsent(bucket + "/" + key, new DirtyKey(bucket, key, at));
+        if (row.getValue("etag") instanceof String stored) {
+          etags.add(DigestColumns.reveal(stored));
+        }
       } else {
         boolean deleted = ChangeKind.of(row.getString("kind")) == ChangeKind.BUCKET_DELETED;
         buckets.merge(
@@ -186,6 +206,7 @@ public final class SiteChangeQuery {
         rows.stream().anyMatch(row -> row.getBoolean("identities")),
         new FeedCursor(last.getLong("seq"), proof(log.lineage(), lastAt)),
         behind == 0 ? log.now() : lastAt.toInstant(),
-        behind);
+        behind,
+        List.copyOf(etags));
   }
 }

@@ -320,7 +320,7 @@ final class BucketLender {
     var comparison =
         BacklogItem.ofBucket(
             BacklogLane.COMPARISON, bucket, term.clock().instant(), AbsenceRule.SPARE);
-    var compare = new AddBacklog(List.of(comparison), List.of(bucket), null, null, term.epoch());
+    var compare = AddBacklog.of(List.of(comparison), List.of(bucket), term.epoch());
     site.setLentBucket(null);
     Future<?> stopped =
         restoreId == null

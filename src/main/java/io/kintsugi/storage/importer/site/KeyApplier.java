@@ -8,6 +8,8 @@ import io.kintsugi.contract.importer.SiteBacklogContract.BacklogEntry;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogItem;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogLane;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogOutcome;
+import io.kintsugi.contract.importer.SiteFeedContract.CursorState;
+import io.kintsugi.contract.importer.SiteFeedContract.SiteChanges;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.storage.importer.copy.BucketContext;
 import io.kintsugi.storage.importer.site.BucketApplier.OpenBucket;
@@ -19,11 +21,13 @@ import io.vertx.core.Future;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Makes the versions of a replica's keys equal to the primary's.
@@ -35,8 +39,9 @@ final class KeyApplier {
   record KeyBatch(
       List<BacklogOutcome> settled, Map<BacklogEntry, ReplicatedKey> pending, boolean heavy) {}
 
-  /// How long an entry waits for the bucket that has had its bucket's name to be deleted.
-  private static final long REPLACEMENT_DELAY_MILLIS = Duration.ofSeconds(1).toMillis();
+  /// How long an entry waits for the feed, or for the deletion of the bucket that has had its
+  /// bucket's name.
+  private static final long POSTPONEMENT_MILLIS = Duration.ofSeconds(1).toMillis();
 
   private static final int ABANDONED_KEYS = 200;
   private static final int CONCURRENT_REMOVALS = 8;
@@ -67,11 +72,39 @@ final class KeyApplier {
         .compose(open ->
             open.isReplaced()
                 ? Future.succeededFuture(new KeyBatch(waiting.toList(), Map.of(), false))
-                : read(entries, state));
+                : read(entries, state))
+        .compose(batch ->
+            entries.getFirst().item().lane() == BacklogLane.DELETED
+                ? state.later().get().map(later -> postponeRenamed(batch, later))
+                : Future.succeededFuture(batch));
+  }
+
+  /// Postpones the deletions that changes after the cursor may concern.
+  ///
+  /// The copies that they have waited for went by the primary's present state, which is ahead of
+  /// the feed. One may have found its key renamed again, to a name that is not in the backlog yet.
+  private KeyBatch postponeRenamed(KeyBatch batch, SiteChanges later) {
+    boolean incomplete = later.state() != CursorState.VALID || later.behind() > 0;
+    var written = new HashSet<>(replica.contentsWrittenBy(later));
+    var named =
+        later.keys().stream()
+            .map(key -> key.bucket() + "/" + key.key())
+            .collect(Collectors.toSet());
+    var settled = new ArrayList<>(batch.settled());
+    var pending = new LinkedHashMap<>(batch.pending());
+    for (var entry : batch.pending().keySet()) {
+      if (incomplete
+          || written.contains(entry.content())
+          || named.contains(entry.item().bucket() + "/" + entry.item().key())) {
+        pending.remove(entry);
+        settled.add(postpone(entry));
+      }
+    }
+    return new KeyBatch(settled, pending, batch.heavy());
   }
 
   private static BacklogOutcome postpone(BacklogEntry entry) {
-    return new BacklogOutcome(entry, REPLACEMENT_DELAY_MILLIS);
+    return new BacklogOutcome(entry, POSTPONEMENT_MILLIS);
   }
 
   private Future<KeyBatch> read(List<BacklogEntry> entries, FeedState state) {
@@ -122,7 +155,8 @@ final class KeyApplier {
     if ((item.lane() == BacklogLane.CHANGED || item.lane() == BacklogLane.LARGE)
         && missing.stream().allMatch(SourceVersion::isMarker)
         && !(missing.isEmpty() && key.comparison().obsolete().isEmpty())) {
-      return Future.succeededFuture(BacklogOutcomes.moved(entry, BacklogLane.DELETED));
+      var waiting = entry.withContent(key.outgoingEtag().map(replica::contentOf).orElse(null));
+      return Future.succeededFuture(BacklogOutcomes.moved(waiting, BacklogLane.DELETED));
     }
     return buckets
         .open(item.bucket())
@@ -151,7 +185,9 @@ final class KeyApplier {
           CrashPoint.SITE_KEY_COPIED.hit();
           var reported = issue.get();
           if (reported == null) {
-            return BacklogOutcomes.done(entry, state);
+            // A spared version stays in place of the primary's.
+            var here = key.currentEtag().filter(_ -> item.absence() != AbsenceRule.SPARE);
+            return BacklogOutcomes.done(entry, state, here.map(replica::contentOf).orElse(null));
           }
 
           if (reported.code() != ImportIssueCode.CUSTOMER_KEY) {

@@ -25,6 +25,8 @@ import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
 
 /// The histories of one key at the primary and at its replica.
 ///
@@ -51,6 +53,18 @@ final class ReplicatedKey {
   /// Returns the versions here as the catalog has them, oldest first.
   List<LocalVersion> stored() {
     return stored;
+  }
+
+  /// Returns the ETag of the primary's current version, unless that is none or a delete marker.
+  Optional<String> currentEtag() {
+    var source = comparison.source();
+    return Optional.ofNullable(source.isEmpty() ? null : source.getLast().etag());
+  }
+
+  /// Returns the ETag of the newest version here that following the primary removes or hides.
+  Optional<String> outgoingEtag() {
+    var outgoing = currentEtag().isEmpty() ? local : comparison.obsolete();
+    return outgoing.reversed().stream().flatMap(each -> Stream.ofNullable(each.etag())).findFirst();
   }
 
   boolean differs() {

@@ -198,6 +198,7 @@ final class SiteClient {
     require(page.role() != null && changes.state() != null, "a member is missing");
     require(changes.next().hasValidForm() && isTime(changes.upTo()), "its position is invalid");
     require(entries <= MAX_KEYS && changes.behind() >>> 48 == 0, "a count is out of range");
+    require(changes.etags() == null || changes.etags().size() <= MAX_KEYS, "it has too many ETags");
     int least = Math.max(entries, Long.signum(changes.behind()));
     require(
         changes.state() == CursorState.VALID

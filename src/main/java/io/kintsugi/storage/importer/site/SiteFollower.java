@@ -263,7 +263,13 @@ final class SiteFollower {
               .forEach(this::forgetSettings);
           return replica.write(
               SiteBacklogContract.ADD_BACKLOG,
-              new AddBacklog(items, replica.paused(), stored, next, term.epoch()));
+              new AddBacklog(
+                  items,
+                  replica.paused(),
+                  stored,
+                  next,
+                  term.epoch(),
+                  replica.contentsWrittenBy(changes)));
         })
         .map(_ -> {
           CrashPoint.SITE_FEED_STORED.hit();
@@ -283,7 +289,13 @@ final class SiteFollower {
   }
 
   private void follow(String stored, FeedCursor cursor, Instant upTo) {
-    moveTo(new Following(stored, new FeedState(cursor, upTo, this::isCrowded)));
+    var feed =
+        new FeedState(
+            cursor,
+            upTo,
+            this::isCrowded,
+            () -> readChanges(cursor, Duration.ZERO).map(FeedPage::changes));
+    moveTo(new Following(stored, feed));
     if (failure != null) {
       LOG.info("Replication continues");
       scheduler.retryNow();

@@ -74,6 +74,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -99,6 +100,7 @@ class SiteFollowerIT {
   private long identity;
   private Map<BucketDocumentKind, String> documents = Map.of();
   private boolean silent;
+  private boolean longPollsLag;
   private final LeaseTerm term = acquireLease();
   private final SiteFollower follower = connect();
 
@@ -158,7 +160,7 @@ class SiteFollowerIT {
                 case "changes" -> {
                   var poll = JsonCodec.decode(body.getBytes(), PollChanges.class);
                   lastReport = String.valueOf(poll.report().details());
-                  yield changes(poll.cursor());
+                  yield changes(poll.cursor(), longPollsLag && poll.waitMillis() > 0);
                 }
                 case "histories" ->
                     histories(JsonCodec.decode(body.getBytes(), ReadSiteHistories.class));
@@ -183,22 +185,23 @@ class SiteFollowerIT {
         });
   }
 
-  private FeedPage changes(@Nullable FeedCursor cursor) {
+  private FeedPage changes(@Nullable FeedCursor cursor, boolean lags) {
     var state = cursor == null ? CursorState.TOO_OLD : nextState;
     nextState = CursorState.VALID;
     int from = cursor != null && state == CursorState.VALID ? (int) cursor.seq() - 1 : log.size();
-    var end = new FeedCursor(log.size() + 1L, "proof");
+    var keys = log.subList(from, lags ? from : log.size());
+    var end = new FeedCursor(from + keys.size() + 1L, "proof");
+    var etags = keys.stream().map(DirtyKey::key).flatMap(this::etagsOf).toList();
     return new FeedPage(
         "a",
         SiteRole.DEMOTED,
-        new SiteChanges(
-            state,
-            log.subList(from, log.size()),
-            List.of(),
-            identityChanges > 0,
-            end,
-            Instant.now(),
-            0));
+        new SiteChanges(state, keys, List.of(), identityChanges > 0, end, Instant.now(), 0, etags));
+  }
+
+  private Stream<String> etagsOf(String key) {
+    return Stream.ofNullable(primary.get(key))
+        .flatMap(history -> history.versions().stream())
+        .flatMap(version -> Stream.ofNullable(version.etag()));
   }
 
   /// Lists three keys at a time.
@@ -264,8 +267,19 @@ class SiteFollowerIT {
     log.add(new DirtyKey(BUCKET, key, Instant.now()));
   }
 
+  private void rename(String from, String to) {
+    change(() -> {
+      write(to, BucketContext.LARGE_BYTES, etagsOf(from).findFirst().orElseThrow());
+      lose(from);
+    });
+  }
+
   private void write(String key, long sizeBytes) {
-    var version = new SiteVersion("null", sizeBytes, ETAG, Instant.EPOCH, Map.of(), false);
+    write(key, sizeBytes, ETAG);
+  }
+
+  private void write(String key, long sizeBytes, String etag) {
+    var version = new SiteVersion("null", sizeBytes, etag, Instant.EPOCH, Map.of(), false);
     primary.put(key, new SiteHistory(key, List.of(version), false));
     log.add(new DirtyKey(BUCKET, key, Instant.now()));
   }
@@ -452,20 +466,67 @@ class SiteFollowerIT {
     assertCaughtUp("cdefghijkl", 0);
   }
 
-  @Test
-  void renamedKeyStaysUntilItsNewNameIsCopied() {
-    change(() -> {
-      write("slow", BucketContext.LARGE_BYTES);
-      lose("a");
-    });
-    awaitStatus(_ -> catalog.sql("SELECT count(*) FROM site_backlog WHERE lane = 'deleted'") == 1);
+  private void awaitEntry(String key, String lane) {
+    var count = "SELECT count(*) FROM site_backlog WHERE key = '%s' AND lane = '%s'";
+    awaitStatus(_ -> catalog.sql(count.formatted(key, lane)) == 1);
+  }
 
+  /// Stands in for the end of a download that hangs.
+  private void finishEntry(String key) {
+    catalog.sql("DELETE FROM site_backlog WHERE key = '%s'".formatted(key));
+  }
+
+  private void assertNothingIsDeleted() {
     var later = Instant.now().plusSeconds(1);
     awaitStatus(status -> Objects.requireNonNull(status.lastContact()).isAfter(later));
     assertKeys("abcdefghijkl");
+  }
 
-    catalog.sql("DELETE FROM site_backlog WHERE key = 'slow'");
+  @Test
+  void renamedKeyStaysUntilItsLastNameIsCopied() {
+    rename("a", "slow1");
+    awaitEntry("a", "deleted");
+    awaitEntry("slow1", "large");
+    assertNothingIsDeleted();
+
+    rename("slow1", "slow2");
+    awaitEntry("slow2", "large");
+    finishEntry("slow1");
+    assertNothingIsDeleted();
+
+    change(() -> longPollsLag = true);
+    rename("slow2", "slow3");
+    finishEntry("slow2");
+    assertNothingIsDeleted();
+
+    change(() -> longPollsLag = false);
+    awaitEntry("slow3", "large");
+    finishEntry("slow2");
+    assertNothingIsDeleted();
+
+    finishEntry("slow3");
     assertCaughtUp("bcdefghijkl", 0);
+  }
+
+  @Test
+  void deletionWaitsForNoLaterWriteOfOtherContentOrOfContentThatIsHere() {
+    catalog.sql("UPDATE version SET etag = 'same' WHERE key IN ('a', 'b')");
+    var read = new ReadSiteHistories(BUCKET, List.of("a", "b"), "", null);
+    var twins = catalog.call(SiteFeedContract.READ_SITE_HISTORIES, read).histories();
+    change(() -> twins.forEach(history -> primary.put(history.key(), history)));
+    rename("a", "slow1");
+    lose("c", CursorState.VALID);
+    awaitEntry("a", "deleted");
+    awaitEntry("c", "deleted");
+
+    change(() -> log.add(new DirtyKey(BUCKET, "b", Instant.now())));
+    assertNothingIsDeleted();
+    rename("slow1", "slow2");
+    awaitEntry("slow2", "large");
+    finishEntry("slow1");
+
+    awaitStatus(status -> Objects.equals(status.backlog(), 1L));
+    assertKeys("bdefghijkl");
   }
 
   @Test
@@ -516,6 +577,11 @@ class SiteFollowerIT {
 
   @Test
   void skippedKeyCountsAsLagAndPreventsTheSwitch() {
+    catalog.sql(
+        """
+        INSERT INTO site_gap SELECT name, current_date - n, current_date - n, current_date - n + time '1:00'
+          FROM unnest('{photos,purged}'::text[]) name, generate_series(2, 300) n
+        """);
     change(() -> {
       primary.put("a", new SiteHistory("a", List.of(), true));
       log.add(new DirtyKey(BUCKET, "a", Instant.now()));
@@ -543,5 +609,10 @@ class SiteFollowerIT {
                     SiteBacklogContract.FIND_GAP, new FindGap(BUCKET, Instant.now(), Instant.now()))
                 .until())
         .isNull();
+
+    assertThat(catalog.sql("SELECT count(*) FROM site_gap")).isEqualTo(100);
+    var old = written.minus(Duration.ofDays(298));
+    assertThat(catalog.call(SiteBacklogContract.FIND_GAP, new FindGap(BUCKET, old, old)).since())
+        .isBefore(old);
   }
 }
