@@ -285,7 +285,7 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
     var cap = new RetentionCap(() -> settings().maxLockRetentionMillis());
     var buckets =
         new BucketRepository(
-            db,
+            databases,
             env,
             () -> settings().originCount(),
             () -> settings().poolStrategy().label(),

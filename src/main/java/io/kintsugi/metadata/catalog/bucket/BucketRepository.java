@@ -34,7 +34,9 @@ import io.kintsugi.core.changelog.StoredLayout;
 import io.kintsugi.core.format.ErasureGeometry;
 import io.kintsugi.metadata.catalog.changelog.BucketUsageCounters;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
+import io.kintsugi.metadata.catalog.changelog.JournaledTables;
 import io.kintsugi.metadata.catalog.db.AdvisoryLocks;
+import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
@@ -83,6 +85,7 @@ public final class BucketRepository {
   private static final int MAX_INLINE_ROWS = 500;
 
   private final Database db;
+  private final Database lookups;
   private final RuntimeEnvironment env;
   private final IntSupplier originCount;
   private final Supplier<String> poolStrategy;
@@ -90,12 +93,13 @@ public final class BucketRepository {
 
   /// @param poolStrategy the placement strategy of new buckets, unless the pool policy overrides it
   public BucketRepository(
-      Database db,
+      CatalogDatabases databases,
       RuntimeEnvironment env,
       IntSupplier originCount,
       Supplier<String> poolStrategy,
       LongSupplier defaultSoftDeleteSeconds) {
-    this.db = db;
+    db = databases.general();
+    lookups = databases.lookups();
     this.env = env;
     this.originCount = originCount;
     this.poolStrategy = poolStrategy;
@@ -226,7 +230,8 @@ public final class BucketRepository {
   public Future<Bucket> get(GetBucket request) {
     var name = requireStorableName(request.name());
     var select = "SELECT " + COLUMNS + ", " + BucketUsageCounters.OWNER_QUOTA + " FROM bucket";
-    return db.query(select + whereNamed(request.byLabel()), name)
+    return (request.byLabel() ? db : lookups)
+        .query(select + whereNamed(request.byLabel()), name)
         .map(rows -> toBucket(requireRow(rows, name)));
   }
 
@@ -419,6 +424,8 @@ public final class BucketRepository {
                   : Future.join(
                           FormerBucketRights.record(tx, name, deleter),
                           deleteIfEmpty(tx, bucketId, name))
+                      // The journal would need a transaction of its own for the former owner.
+                      .compose(_ -> JournaledTables.append(tx))
                       .map(false));
         });
   }

@@ -63,49 +63,74 @@ public final class BucketUsageCounters {
       "UPDATE bucket_usage SET covered_versions = covered_versions + $2,"
           + " covered_bytes = covered_bytes + $3 WHERE bucket_id = $1";
 
+  /// Selects the change of the counters for each of the deleted versions `$1`.
+  private static final String DELETED =
+      """
+      SELECT v.bucket_id, v.marker::int - 1, -v.size_bytes, 0, -(v.marker::int), 0, 0,
+             CASE WHEN v.retained THEN 0 ELSE -%s END, v.retained::int, 0, 0,
+             -covered, -covered * v.size_bytes
+        FROM unnest($1::uuid[]) AS u(id), LATERAL (
+          SELECT *, (%s)::int AS covered FROM version WHERE version_id = u.id OFFSET 0) v
+      """
+          .formatted(MetadataEntries.ofVersionRow("v"), IS_COVERED);
+
+  private static final String ADDED_AND_DELETED =
+      """
+      SELECT * FROM unnest($2::int[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bigint[],
+                           $7::bigint[], $8::bigint[], $9::bigint[], $10::bigint[], $11::bigint[],
+                           $12::bigint[], $13::bigint[], $14::bigint[])
+      UNION ALL
+      """
+          + DELETED;
+
+  /// Adds up the changes that the query `%s` selects.
+  private static final String SUM =
+      """
+      SELECT bucket_id, sum(a) AS objects, sum(b) AS bytes, sum(c) AS part_bytes,
+             sum(d) AS markers, sum(e) AS uploads, sum(f) AS parts, sum(g) AS extra,
+             sum(h) AS kept, sum(i) AS kept_bytes, sum(j) AS shared,
+             sum(k) AS covered, sum(l) AS covered_bytes
+        FROM (%s) AS item(bucket_id, a, b, c, d, e, f, g, h, i, j, k, l) GROUP BY bucket_id
+      """;
+
+  /// Adds the rows of the query `%s` to the counters.
+  private static final String ADD =
+      """
+      INSERT INTO bucket_usage AS c %s
+      ON CONFLICT (bucket_id) DO UPDATE SET objects = c.objects + excluded.objects,
+        bytes = c.bytes + excluded.bytes, part_bytes = c.part_bytes + excluded.part_bytes,
+        markers = c.markers + excluded.markers, uploads = c.uploads + excluded.uploads,
+        parts = c.parts + excluded.parts, extra_entries = c.extra_entries + excluded.extra_entries,
+        retained_versions = c.retained_versions + excluded.retained_versions,
+        retained_bytes = c.retained_bytes + excluded.retained_bytes,
+        shared_retained = c.shared_retained + excluded.shared_retained,
+        covered_versions = c.covered_versions + excluded.covered_versions,
+        covered_bytes = c.covered_bytes + excluded.covered_bytes
+      """;
+
+  private static final String ADD_ONE =
+      ADD.formatted("VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)");
+
+  private static final String SUBTRACT_DELETED = ADD.formatted(SUM.formatted(DELETED));
+
+  private static final String CHANGED_DELTAS =
+      "SELECT * FROM delta WHERE 0 <> ANY (ARRAY[objects, bytes, part_bytes, markers, uploads,"
+          + " parts, extra, kept, kept_bytes, shared, covered])";
+
   /// Subtracts the versions `$1` and adds `$2` to `$14`. Returns the buckets with a quota that
   /// changed. The subqueries of [#QUOTAS] do not see the update, so they yield the previous usage.
   /// The growth omits that a deleted version is no longer covered, which must not fail its
   /// deletion.
   private static final String APPLY =
       """
-      WITH delta AS (
-        SELECT bucket_id, sum(a) AS objects, sum(b) AS bytes, sum(c) AS part_bytes,
-               sum(d) AS markers, sum(e) AS uploads, sum(f) AS parts, sum(g) AS extra,
-               sum(h) AS kept, sum(i) AS kept_bytes, sum(j) AS shared,
-               sum(k) AS covered, sum(l) AS covered_bytes
-          FROM (SELECT * FROM unnest($2::int[], $3::bigint[], $4::bigint[], $5::bigint[],
-                                     $6::bigint[], $7::bigint[], $8::bigint[], $9::bigint[],
-                                     $10::bigint[], $11::bigint[], $12::bigint[], $13::bigint[],
-                                     $14::bigint[])
-                UNION ALL
-                SELECT v.bucket_id, v.marker::int - 1, -v.size_bytes, 0, -(v.marker::int), 0, 0,
-                       CASE WHEN v.retained THEN 0 ELSE -%s END, v.retained::int, 0, 0,
-                       -covered, -covered * v.size_bytes
-                  FROM unnest($1::uuid[]) AS u(id), LATERAL (
-                    SELECT *, (%s)::int AS covered FROM version WHERE version_id = u.id OFFSET 0) v)
-               AS item(bucket_id, a, b, c, d, e, f, g, h, i, j, k, l)
-         GROUP BY bucket_id
-      ), updated AS (
-        INSERT INTO bucket_usage AS c SELECT * FROM delta
-         WHERE 0 <> ANY (ARRAY[objects, bytes, part_bytes, markers, uploads, parts, extra, kept, kept_bytes, shared,
-                               covered])
-        ON CONFLICT (bucket_id) DO UPDATE SET objects = c.objects + excluded.objects,
-          bytes = c.bytes + excluded.bytes, part_bytes = c.part_bytes + excluded.part_bytes,
-          markers = c.markers + excluded.markers, uploads = c.uploads + excluded.uploads,
-          parts = c.parts + excluded.parts, extra_entries = c.extra_entries + excluded.extra_entries,
-          retained_versions = c.retained_versions + excluded.retained_versions,
-          retained_bytes = c.retained_bytes + excluded.retained_bytes,
-          shared_retained = c.shared_retained + excluded.shared_retained,
-          covered_versions = c.covered_versions + excluded.covered_versions,
-          covered_bytes = c.covered_bytes + excluded.covered_bytes
-      )
+      WITH delta AS (%s), updated AS (%s)
       SELECT ARRAY[objects, bytes, part_bytes, markers, uploads, parts, extra, kept, kept_bytes, shared]::bigint[]
              AS growth, d.bucket_id, b.*
         FROM delta d, LATERAL (
           SELECT %s FROM bucket WHERE bucket_id = d.bucket_id AND %s OFFSET 0) b
       """
-          .formatted(MetadataEntries.ofVersionRow("v"), IS_COVERED, QUOTAS, HAS_QUOTA);
+          .formatted(
+              SUM.formatted(ADDED_AND_DELETED), ADD.formatted(CHANGED_DELTAS), QUOTAS, HAS_QUOTA);
 
   private static final String RECOUNT =
       """
@@ -137,6 +162,9 @@ public final class BucketUsageCounters {
   private final List<UUID> deletedVersions = new ArrayList<>();
   private BucketUsage exempt = BucketUsage.ZERO;
 
+  /// The id of a bucket that had no quota when the transaction read it.
+  private @Nullable Integer withoutQuota;
+
   BucketUsageCounters() {}
 
   void add(int bucketId, BucketUsage delta) {
@@ -152,6 +180,10 @@ public final class BucketUsageCounters {
     exempt = exempt.plus(growth);
   }
 
+  void markWithoutQuota(int bucketId) {
+    withoutQuota = bucketId;
+  }
+
   void subtractVersion(UUID versionId) {
     deletedVersions.add(versionId);
   }
@@ -162,24 +194,13 @@ public final class BucketUsageCounters {
     if (deltas.isEmpty() && deletedVersions.isEmpty()) {
       return Future.succeededFuture();
     }
+    if (withoutQuota != null && deltas.keySet().stream().allMatch(withoutQuota::equals)) {
+      return applyWithoutQuota(tx, withoutQuota);
+    }
     var params =
         new UnnestParameters(
             INT, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG);
-    deltas.forEach((id, d) ->
-        params.add(
-            id,
-            d.objects(),
-            d.bytes(),
-            d.partBytes(),
-            d.markers(),
-            d.uploads(),
-            d.parts(),
-            d.extraEntries(),
-            d.retainedVersions(),
-            d.retainedBytes(),
-            d.sharedRetained(),
-            d.coveredVersions(),
-            d.coveredBytes()));
+    deltas.forEach((id, delta) -> params.add(toColumns(id, delta)));
     return Database.run(tx, APPLY, params.values((Object) deletedVersions.toArray(UUID[]::new)))
         .compose(rows -> {
           // Buckets with the same owner share a quota.
@@ -191,6 +212,38 @@ public final class BucketUsageCounters {
           growths.forEach(BucketUsageCounters::requireRoom);
           return Future.all(rows.stream().map(row -> recordGarbage(tx, row)).toList()).mapEmpty();
         });
+  }
+
+  /// Costs a third of [#APPLY], most of whose time is the set-up of its plan.
+  private Future<Void> applyWithoutQuota(SqlConnection tx, int bucketId) {
+    var delta = deltas.getOrDefault(bucketId, BucketUsage.ZERO);
+    var statements = new ArrayList<Future<?>>();
+    if (!delta.equals(BucketUsage.ZERO)) {
+      statements.add(Database.run(tx, ADD_ONE, toColumns(bucketId, delta)));
+    }
+    if (!deletedVersions.isEmpty()) {
+      Object ids = deletedVersions.toArray(UUID[]::new);
+      statements.add(Database.run(tx, SUBTRACT_DELETED, ids));
+    }
+    return Future.all(statements).mapEmpty();
+  }
+
+  private static Object[] toColumns(int bucketId, BucketUsage delta) {
+    return new Object[] {
+      bucketId,
+      delta.objects(),
+      delta.bytes(),
+      delta.partBytes(),
+      delta.markers(),
+      delta.uploads(),
+      delta.parts(),
+      delta.extraEntries(),
+      delta.retainedVersions(),
+      delta.retainedBytes(),
+      delta.sharedRetained(),
+      delta.coveredVersions(),
+      delta.coveredBytes()
+    };
   }
 
   private Future<?> recordGarbage(SqlConnection tx, Row row) {

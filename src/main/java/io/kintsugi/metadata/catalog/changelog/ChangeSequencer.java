@@ -208,6 +208,12 @@ public final class ChangeSequencer {
     usage.exempt(growth);
   }
 
+  /// Saves the check of quotas if the transaction changes only this bucket, and has read that it
+  /// has none. A quota that is set meanwhile applies from the next transaction on.
+  public void markWithoutQuota(int bucketId) {
+    usage.markWithoutQuota(bucketId);
+  }
+
   /// Marks the catalog as containing data, for changes that add segments but no version.
   public void markDataWritten() {
     dataWritten = true;

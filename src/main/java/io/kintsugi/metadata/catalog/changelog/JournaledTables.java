@@ -92,7 +92,8 @@ public final class JournaledTables {
 
   /// Appends every write that was committed before the call to the change log.
   static Future<Void> appendPending(Database db) {
-    return db.inTransaction(JournaledTables::appendBatch)
+    return db.withGenericPlans()
+        .inTransaction(JournaledTables::appendBatch)
         .compose(count -> count == BATCH_SIZE ? appendPending(db) : Future.succeededFuture());
   }
 
@@ -104,16 +105,21 @@ public final class JournaledTables {
 
   /// Takes the sequence lock first, so that concurrent calls cannot reorder the writes of a row.
   private static Future<Integer> appendBatch(SqlConnection tx) {
-    return Database.run(tx, "SELECT FROM change_sequence FOR UPDATE")
-        .compose(_ -> Database.run(tx, TAKE_PENDING, (long) BATCH_SIZE))
+    var locked = Database.run(tx, "SELECT FROM change_sequence FOR UPDATE");
+    var taken = Database.run(tx, TAKE_PENDING, (long) BATCH_SIZE);
+    return locked
+        .compose(_ -> taken)
         .compose(rows -> {
+          if (rows.size() == 0) {
+            return Future.succeededFuture(0);
+          }
           var changes =
               SqlRows.map(
                   rows,
                   row -> new RowChanged(row.getString(0), row.getString(1), row.getString(2)));
           var sequencer = new ChangeSequencer();
           changes.forEach(change -> sequencer.addChange(ChangeKind.ROW_CHANGED, change));
-          return apply(tx, changes).compose(_ -> sequencer.append(tx)).map(changes.size());
+          return Future.all(apply(tx, changes), sequencer.append(tx)).map(changes.size());
         });
   }
 

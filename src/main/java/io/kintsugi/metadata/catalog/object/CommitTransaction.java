@@ -45,7 +45,8 @@ import java.util.stream.Stream;
 ///
 /// Statements are pipelined in three round trips: lock and read (sessions, buckets, then keys, each
 /// in sorted order); insert new keys; write everything else, with the change log last. A single
-/// commit combines the last two, and starts again if its key was created in the meantime.
+/// commit combines the last two, and starts again if its key was created in the meantime. Quotas
+/// are read in a round trip of their own, so that buckets without one do not pay for them.
 public final class CommitTransaction {
   private final List<CommitObject> requests;
   private final RetentionCap retentionCap;
@@ -91,7 +92,6 @@ public final class CommitTransaction {
     var sessionRows = Database.run(tx, WriteSessionRepository.LOCK, (Object) sessions);
     var bucketRows = ObjectRowMapper.lockBuckets(tx, requests.stream().map(CommitObject::bucket));
     var headRows = ObjectRowMapper.lockHeads(tx, keys(requests));
-    var usage = quotas.load(tx, requests);
     var versionIds = requests.stream().map(m -> SqlIds.uuid(m.versionId())).toArray(UUID[]::new);
     var existingRows = Database.run(tx, ObjectRowMapper.FIND_VERSIONS, (Object) versionIds);
     var markedLocations =
@@ -103,7 +103,7 @@ public final class CommitTransaction {
     var refused =
         WriteSessionRepository.findRefused(
             tx, requests.stream().flatMap(m -> m.segments().stream()));
-    return Future.all(sessionRows, bucketRows, headRows, usage, existingRows, markedLocations)
+    return Future.all(sessionRows, bucketRows, headRows, existingRows, markedLocations)
         .compose(_ -> refused)
         .compose(writeIds -> {
           refusedWrites.addAll(writeIds);
@@ -112,8 +112,14 @@ public final class CommitTransaction {
           headRows.result().forEach(this::readHead);
           existingRows.result().forEach(this::readExistingVersion);
           markedForDeletion.addAll(markedLocations.result());
-          return loadNoncurrentNulls(tx);
+          return Future.all(loadQuotas(tx), loadNoncurrentNulls(tx)).mapEmpty();
         });
+  }
+
+  private Future<?> loadQuotas(SqlConnection tx) {
+    return buckets.values().stream().anyMatch(LockedBucket::hasQuota)
+        ? quotas.load(tx, requests)
+        : Future.succeededFuture();
   }
 
   private static Stream<BucketKey> keys(List<CommitObject> requests) {
@@ -243,7 +249,10 @@ public final class CommitTransaction {
     var deleted = new ArrayList<UUID>();
     var segments = new SegmentRowMapper();
     var missed = new MissedShardEnqueuer();
-    var sequencer = new ChangeSequencer();
+    var sequencer =
+        buckets.size() == 1
+            ? buckets.values().iterator().next().newSequencer()
+            : new ChangeSequencer();
     var positions = new int[requests.size()];
     var rejected = new ArrayList<String>();
     for (int i = 0; i < requests.size(); i++) {

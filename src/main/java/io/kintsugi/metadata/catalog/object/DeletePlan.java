@@ -68,7 +68,7 @@ public final class DeletePlan {
   private final Map<UUID, String> sourceIds = new HashMap<>();
   private final List<DeletedKey> results = new ArrayList<>();
   private final Predicate<BucketUsage> admitMarker;
-  private final ChangeSequencer sequencer = new ChangeSequencer();
+  private final ChangeSequencer sequencer;
   private final List<UUID> undoable = new ArrayList<>();
   private final List<UUID> supersededNew = new ArrayList<>();
   private boolean removesUndoably;
@@ -89,6 +89,7 @@ public final class DeletePlan {
     this.bucketName = bucketName;
     this.bucket = bucket;
     this.env = env;
+    sequencer = bucket.newSequencer();
     now = ObjectRowMapper.truncateToMicros(env.clock().instant());
   }
 

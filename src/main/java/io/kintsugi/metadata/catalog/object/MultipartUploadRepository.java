@@ -33,6 +33,7 @@ import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.UploadAborted;
 import io.kintsugi.core.changelog.ObjectChanges.UploadCreated;
 import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.metadata.catalog.changelog.BucketUsageCounters;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
@@ -121,6 +122,10 @@ public final class MultipartUploadRepository {
       """
           .formatted(EXTRA_ENTRIES);
 
+  private static final String READ_FENCE_AND_QUOTA =
+      "SELECT site_write_fence($1), EXISTS (SELECT FROM bucket WHERE name = $1 AND %s)"
+          .formatted(BucketUsageCounters.HAS_QUOTA);
+
   /// Means open, but does not tempt a lookup by id to scan the index of open uploads.
   private static final String NOT_ENDED = "state NOT IN ('completed', 'aborted')";
 
@@ -171,42 +176,45 @@ public final class MultipartUploadRepository {
     var id = new UUID(env.clock().millis() << 16 | random.nextInt(0x10000), random.nextLong());
     var maps = DigestColumns.ofUpload(info, id);
     return db.withGenericPlans()
-        .inTransaction(tx -> {
-          var sequencer = new ChangeSequencer();
-          return ObjectRowMapper.lockWritableBucket(tx, request.bucket(), replicated)
-              .compose(bucket -> {
-                ObjectLockDecision.requireSupported(bucket, info.attributes());
-                retentionCap.requireNewVersion(bucket, info.attributes());
-                var inserted =
-                    Database.run(
-                            tx,
-                            "INSERT INTO upload (upload_id, bucket_id, key, content_type, headers,"
-                                + " metadata, attributes) VALUES ($1, $2, $3, $4, $5::text::jsonb,"
-                                + " $6::text::jsonb, $7::text::jsonb) ON CONFLICT DO NOTHING",
-                            id,
-                            bucket.id(),
-                            request.key(),
-                            info.contentType(),
-                            maps.headers(),
-                            maps.metadata(),
-                            maps.attributes())
-                        .onSuccess(rows -> {
-                          if (rows.rowCount() > 0) {
-                            sequencer.addUsage(
-                                bucket.id(),
-                                BucketUsage.UPLOAD.withExtraEntries(
-                                    MetadataEntries.of(request.key(), info)));
-                          }
-                        });
-                var found = Database.run(tx, FIND, id, request.bucket(), request.key());
-                return inserted.compose(_ -> found);
-              })
-              .map(rows -> toUpload(rows.iterator().next()))
-              .compose(upload -> {
-                sequencer.addChange(ChangeKind.UPLOAD_CREATED, toChange(upload));
-                return sequencer.append(tx).map(_ -> sequencer.attachTo(upload));
-              });
-        });
+        .inTransaction(tx ->
+            ObjectRowMapper.lockWritableBucket(tx, request.bucket(), replicated)
+                .compose(bucket -> {
+                  var sequencer = bucket.newSequencer();
+                  ObjectLockDecision.requireSupported(bucket, info.attributes());
+                  retentionCap.requireNewVersion(bucket, info.attributes());
+                  var inserted =
+                      Database.run(
+                              tx,
+                              "INSERT INTO upload (upload_id, bucket_id, key, content_type, headers,"
+                                  + " metadata, attributes) VALUES ($1, $2, $3, $4, $5::text::jsonb,"
+                                  + " $6::text::jsonb, $7::text::jsonb) ON CONFLICT DO NOTHING",
+                              id,
+                              bucket.id(),
+                              request.key(),
+                              info.contentType(),
+                              maps.headers(),
+                              maps.metadata(),
+                              maps.attributes())
+                          .onSuccess(rows -> {
+                            if (rows.rowCount() > 0) {
+                              sequencer.addUsage(
+                                  bucket.id(),
+                                  BucketUsage.UPLOAD.withExtraEntries(
+                                      MetadataEntries.of(request.key(), info)));
+                            }
+                          });
+                  var found = Database.run(tx, FIND, id, request.bucket(), request.key());
+                  return inserted
+                      .compose(_ -> found)
+                      .compose(
+                          rows -> logCreation(tx, sequencer, toUpload(rows.iterator().next())));
+                }));
+  }
+
+  private static Future<Logged<Upload>> logCreation(
+      SqlConnection tx, ChangeSequencer sequencer, Upload upload) {
+    sequencer.addChange(ChangeKind.UPLOAD_CREATED, toChange(upload));
+    return sequencer.append(tx).map(_ -> sequencer.attachTo(upload));
   }
 
   private static UploadCreated toChange(Upload upload) {
@@ -319,7 +327,7 @@ public final class MultipartUploadRepository {
     return db.withPlansFor(request.segments().size())
         .<Logged<Part>>inTransaction(tx -> {
           var sessions = WriteSessionRepository.lock(tx, request.sessionId());
-          var fence = Database.run(tx, "SELECT site_write_fence($1)", request.bucket());
+          var bucket = Database.run(tx, READ_FENCE_AND_QUOTA, request.bucket());
           var uploads =
               Database.run(tx, FIND + " FOR SHARE OF u", uploadId, request.bucket(), request.key());
           var existing =
@@ -328,7 +336,7 @@ public final class MultipartUploadRepository {
               PackDeletionFence.findMarked(
                   tx, request.segments().stream().flatMap(segment -> segment.locations().stream()));
           var refused = WriteSessionRepository.findRefused(tx, request.segments().stream());
-          return Future.all(sessions, fence, uploads, existing, markedForDeletion, refused)
+          return Future.all(sessions, bucket, uploads, existing, markedForDeletion, refused)
               .compose(_ -> {
                 for (var row : existing.result()) {
                   return Future.succeededFuture(
@@ -353,9 +361,14 @@ public final class MultipartUploadRepository {
                   throw PackDeletionFence.packMarkedForDeletion();
                 }
                 var attributes = toUpload(upload).info().attributes();
-                SiteWriteFence.valueOf(fence.result().iterator().next().getString(0))
+                var state = bucket.result().iterator().next();
+                SiteWriteFence.valueOf(state.getString(0))
                     .require(request.bucket(), SiteWriteFence.isReplicated(attributes));
-                return writePart(tx, request, uploadId, partId, upload);
+                var sequencer = new ChangeSequencer();
+                if (!state.getBoolean(1)) {
+                  sequencer.markWithoutQuota(upload.getInteger("bucket_id"));
+                }
+                return writePart(tx, sequencer, request, partId, upload);
               });
         })
         .onSuccess(_ -> CrashPoint.PART_COMMITTED.hit());
@@ -389,13 +402,13 @@ public final class MultipartUploadRepository {
   }
 
   private static Future<Logged<Part>> writePart(
-      SqlConnection tx, CommitPart request, UUID uploadId, UUID partId, Row upload) {
+      SqlConnection tx, ChangeSequencer sequencer, CommitPart request, UUID partId, Row upload) {
+    var uploadId = upload.getUUID("upload_id");
     int bucketId = upload.getInteger("bucket_id");
     var segments = new SegmentRowMapper();
     segments.add(partId, request.segments());
     var missed = new MissedShardEnqueuer();
     missed.add(bucketId, request.segments());
-    var sequencer = new ChangeSequencer();
     var replaced = deletePreviousPart(tx, sequencer, uploadId, request.number());
     boolean encrypted = upload.getJsonObject("headers").containsKey(EncryptionMetadata.KEY_HEADER);
     var inserted = insertPart(tx, request, uploadId, partId, encrypted);

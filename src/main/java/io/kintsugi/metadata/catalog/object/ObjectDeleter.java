@@ -274,7 +274,7 @@ public final class ObjectDeleter {
     var imported = findImported(tx, bucket, request);
     var quotas = new QuotaAdmission();
     Future<?> usage =
-        bucket.versioning() == VersioningMode.NEVER
+        bucket.versioning() == VersioningMode.NEVER || !bucket.hasQuota()
             ? Future.succeededFuture()
             : quotas.load(tx, new String[] {request.bucket()}, new String[0]);
     Future<? extends Iterable<Row>> cycles =

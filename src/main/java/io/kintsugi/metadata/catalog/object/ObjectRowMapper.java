@@ -15,6 +15,7 @@ import io.kintsugi.contract.model.bucket.ObjectLockConfiguration;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.StoredHeaders;
+import io.kintsugi.metadata.catalog.changelog.BucketUsageCounters;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.AdvisoryLocks;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
@@ -121,12 +122,16 @@ public final class ObjectRowMapper {
       """;
 
   private static final String LOCK_BUCKETS =
-      "SELECT name, bucket_id, versioning, coalesce((SELECT content FROM bucket_document d"
-          + " WHERE d.bucket = b.name AND d.kind = 'object-lock'),"
-          + " (SELECT report_lost_row('bucket_document')::text FROM expected_document e"
-          + " WHERE e.bucket = b.name AND e.kind = 'object-lock')), now(), created,"
-          + " soft_delete_seconds IS NOT NULL, site_write_fence(name) FROM bucket b"
-          + " WHERE name = ANY($1::text[]) ORDER BY name FOR KEY SHARE OF b";
+      """
+      SELECT name, bucket_id, versioning, coalesce(
+               (SELECT content FROM bucket_document d
+                 WHERE d.bucket = bucket.name AND d.kind = 'object-lock'),
+               (SELECT report_lost_row('bucket_document')::text FROM expected_document e
+                 WHERE e.bucket = bucket.name AND e.kind = 'object-lock')),
+             now(), created, soft_delete_seconds IS NOT NULL, site_write_fence(name), %s
+        FROM bucket WHERE name = ANY($1::text[]) ORDER BY name FOR KEY SHARE OF bucket
+      """
+          .formatted(BucketUsageCounters.HAS_QUOTA);
 
   /// Marks the versions `$1` as noncurrent, once the shared data of these and of `$2` is locked.
   private static final String SUPERSEDE =
@@ -140,6 +145,7 @@ public final class ObjectRowMapper {
   ///
   /// @param objectLock null unless Object Lock is enabled
   /// @param databaseTime when the transaction began
+  /// @param hasQuota whether its own quota or its owner's applies, which the lock does not keep
   public record LockedBucket(
       int id,
       VersioningMode versioning,
@@ -147,7 +153,16 @@ public final class ObjectRowMapper {
       Instant databaseTime,
       Instant created,
       boolean softDelete,
-      SiteWriteFence fence) {
+      SiteWriteFence fence,
+      boolean hasQuota) {
+    ChangeSequencer newSequencer() {
+      var sequencer = new ChangeSequencer();
+      if (!hasQuota) {
+        sequencer.markWithoutQuota(id);
+      }
+      return sequencer;
+    }
+
     /// A creation time in the future does not count, so that a database clock that was set back
     /// does not block all writes.
     boolean wasCreatedWithin(long millis) {
@@ -172,7 +187,8 @@ public final class ObjectRowMapper {
                       row.getOffsetDateTime(4).toInstant(),
                       row.getOffsetDateTime(5).toInstant(),
                       row.getBoolean(6),
-                      SiteWriteFence.valueOf(row.getString(7)))));
+                      SiteWriteFence.valueOf(row.getString(7)),
+                      row.getBoolean(8))));
           return buckets;
         });
   }

@@ -193,7 +193,8 @@ public final class ShareTransaction {
         bucket.databaseTime(),
         bucket.created(),
         bucket.softDelete(),
-        bucket.fence());
+        bucket.fence(),
+        bucket.hasQuota());
   }
 
   private static LongFunction<ShareResult> only(ShareOutcome outcome) {

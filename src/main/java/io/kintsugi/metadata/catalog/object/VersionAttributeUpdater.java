@@ -13,7 +13,6 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.AttributeEvent;
 import io.kintsugi.core.changelog.ObjectChanges.AttributesSet;
-import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.cluster.TrustedTime;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.Logged;
@@ -118,7 +117,7 @@ public final class VersionAttributeUpdater {
             head.bucket(), head.key(), head.versionId(), attributes, toEvent(request, head));
     return apply(tx, change)
         .compose(rows -> {
-          var sequencer = new ChangeSequencer();
+          var sequencer = bucket.newSequencer();
           sequencer.addChange(ChangeKind.VERSION_ATTRIBUTES_SET, change);
           long growth = rows.iterator().next().getLong(0);
           if (growth != 0) {

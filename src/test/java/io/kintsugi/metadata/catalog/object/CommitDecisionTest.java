@@ -38,7 +38,14 @@ class CommitDecisionTest {
       new VersionRef(new UUID(1, 2), "e1", true, 0, Instant.EPOCH);
   private static final LockedBucket BUCKET =
       new LockedBucket(
-          7, VersioningMode.NEVER, null, Instant.EPOCH, Instant.EPOCH, false, SiteWriteFence.OPEN);
+          7,
+          VersioningMode.NEVER,
+          null,
+          Instant.EPOCH,
+          Instant.EPOCH,
+          false,
+          SiteWriteFence.OPEN,
+          false);
 
   private static String id(long counter) {
     return SESSION + "%016x".formatted(counter);
@@ -152,12 +159,26 @@ class CommitDecisionTest {
     var now = Instant.EPOCH;
     var recent =
         new LockedBucket(
-            7, VersioningMode.NEVER, null, now, now.minusMillis(10), false, SiteWriteFence.OPEN);
+            7,
+            VersioningMode.NEVER,
+            null,
+            now,
+            now.minusMillis(10),
+            false,
+            SiteWriteFence.OPEN,
+            false);
     assertThat(recent.wasCreatedWithin(11)).isTrue();
     assertThat(recent.wasCreatedWithin(10)).isFalse();
     var future =
         new LockedBucket(
-            7, VersioningMode.NEVER, null, now, now.plusSeconds(60), false, SiteWriteFence.OPEN);
+            7,
+            VersioningMode.NEVER,
+            null,
+            now,
+            now.plusSeconds(60),
+            false,
+            SiteWriteFence.OPEN,
+            false);
     assertThat(future.wasCreatedWithin(11)).isFalse();
   }
 
@@ -171,7 +192,8 @@ class CommitDecisionTest {
             Instant.EPOCH,
             Instant.EPOCH,
             false,
-            SiteWriteFence.OPEN);
+            SiteWriteFence.OPEN,
+            false);
     var marker = new VersionRef(new UUID(4, 4), null, false, 0, Instant.EPOCH);
     var state = new LockedState(null, 0L, enabled, marker, null);
     assertThat(CommitDecision.decide(request(new WritePrecondition(null, "*"), segment()), state))
