@@ -35,6 +35,7 @@ public final class OriginHardware {
   private static final String UNKNOWN_DISKS = "unknown disks of ";
   private static final String MACHINE = "machine ";
   private static final String SEPARATOR = ", ";
+  private static final Pattern SPLITTER = Pattern.compile(SEPARATOR);
 
   private OriginHardware() {}
 
@@ -43,7 +44,7 @@ public final class OriginHardware {
   }
 
   public static List<String> partsOf(@Nullable String hardware) {
-    return hardware == null ? List.of() : List.of(hardware.split(SEPARATOR, -1));
+    return hardware == null ? List.of() : List.of(SPLITTER.split(hardware, -1));
   }
 
   public static String nameOf(String hardware) {

@@ -54,7 +54,7 @@ public final class PoolTopology {
         origins.stream().filter(origin -> !origin.flags().contains(OriginState.DRAINING)).toList();
     domains = FailureDomains.of(origins);
     spansNodes = countNodes(members) >= 2;
-    nodeOf = joinNodes(origins, members);
+    nodeOf = spansNodes ? joinNodes(origins, members) : PoolTopology::nodeName;
     if (spansNodes) {
       groupByNode(origins);
     } else if (domains.isShared() && countFailureDomains() >= 2) {
@@ -68,9 +68,12 @@ public final class PoolTopology {
 
   private static Function<OriginState, String> joinNodes(
       Collection<OriginState> origins, List<OriginState> members) {
-    Function<OriginState, String> alone = origin -> String.valueOf(origin.attachedNode());
-    var joined = FailureDomains.of(attached(origins), alone);
-    return count(attached(members), joined::nameOf) >= 2 ? joined::nameOf : alone;
+    var joined = FailureDomains.of(attached(origins), PoolTopology::nodeName);
+    return count(attached(members), joined::nameOf) >= 2 ? joined::nameOf : PoolTopology::nodeName;
+  }
+
+  private static String nodeName(OriginState origin) {
+    return String.valueOf(origin.attachedNode());
   }
 
   private static List<OriginState> attached(Collection<OriginState> origins) {

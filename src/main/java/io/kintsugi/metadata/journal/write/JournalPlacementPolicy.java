@@ -94,6 +94,9 @@ public final class JournalPlacementPolicy {
       Set<String> recentlyFailed,
       int count,
       @Nullable String preferredClass) {
+    if (count <= 0) {
+      return List.of();
+    }
     var domains = new HashSet<String>();
     origins.stream()
         .filter(origin -> current.contains(origin.id()))
