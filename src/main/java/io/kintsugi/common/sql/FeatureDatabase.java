@@ -67,6 +67,12 @@ public final class FeatureDatabase {
         .recover(this::translateFailure);
   }
 
+  /// Like [#query], but keeps the plan. For frequent statements that find their rows by key and
+  /// return no `*`.
+  public Future<RowSet<Row>> queryCached(String sql, @Nullable Object... parameters) {
+    return query(PgPoolFactory.CACHED + sql, parameters);
+  }
+
   /// Commits if the work succeeds and rolls back otherwise. Fails like [#query].
   @SuppressWarnings("NullAway") // The client declares a nullable result for all transactions.
   public <T> Future<T> inTransaction(Function<SqlConnection, Future<T>> work) {

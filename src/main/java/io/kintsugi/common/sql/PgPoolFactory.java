@@ -31,6 +31,9 @@ public final class PgPoolFactory {
   /// The sum of a node's pools, plus its short-lived connections.
   public static final int CONNECTIONS_PER_NODE = 30;
 
+  /// Marks a statement for the cache of a pool [#withoutStatementCache].
+  static final String CACHED = "/* cached */ ";
+
   /// Applies until [FailoverMonitor] watches the connection.
   private static final Duration LOGIN_TIMEOUT = Duration.ofSeconds(10);
 
@@ -49,7 +52,7 @@ public final class PgPoolFactory {
   }
 
   /// For callers that do not retry. A cached `SELECT *` fails once after a migration by another
-  /// node has added a column. Only inserts that read no table and return no `*` are cached.
+  /// node has added a column. Only statements that start with [#CACHED] are then cached.
   PgPoolFactory withoutStatementCache() {
     cachesStatements = false;
     return this;
@@ -128,8 +131,7 @@ public final class PgPoolFactory {
     var options = server.connectOptions();
     options.setMetricsName(poolName);
     if (!cachesStatements) {
-      options.setPreparedStatementCacheSqlFilter(
-          sql -> sql.startsWith("INSERT") && !sql.contains("FROM") && !sql.contains("*"));
+      options.setPreparedStatementCacheSqlFilter(sql -> sql.startsWith(CACHED));
     }
     // A disabled scan method inflates cost estimates, so PostgreSQL would JIT-compile statements
     // that

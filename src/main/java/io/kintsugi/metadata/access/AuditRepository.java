@@ -73,7 +73,7 @@ record AuditRepository(FeatureDatabase db) {
   }
 
   private Future<RowSet<Row>> write(String sql, AuditEntry entry) {
-    return db.query(
+    return db.queryCached(
         sql,
         entry.id(),
         entry.time().atOffset(ZoneOffset.UTC),
