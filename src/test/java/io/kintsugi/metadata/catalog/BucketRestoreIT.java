@@ -6,6 +6,7 @@ import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogRetainedContract;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ClientCopy;
@@ -18,6 +19,7 @@ import io.kintsugi.contract.catalog.PrefixUsageContract.MeasurePrefixes;
 import io.kintsugi.contract.catalog.PrefixUsageContract.PrefixUsage;
 import io.kintsugi.contract.catalog.PrefixUsageContract.UsagePosition;
 import io.kintsugi.contract.catalog.PrefixUsageContract.UsageSums;
+import io.kintsugi.contract.model.bucket.BucketUsage;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.retention.BucketRestoreContract;
 import io.kintsugi.contract.retention.BucketRestoreContract.ActivityStep;
@@ -426,7 +428,7 @@ class BucketRestoreIT {
     for (int round = 0; round < 2; round++) {
       delete("1", "2", "3", "4", "5");
       run(to(good));
-      var usage = catalog.call(CatalogContract.GET_BUCKET, new GetBucket(bucket)).usage();
+      var usage = usage();
       assertThat(List.of(usage.countedObjects(), usage.countedBytes())).containsExactly(5L, 500L);
     }
     catalog.sql(limit.formatted(kind));
@@ -454,7 +456,7 @@ class BucketRestoreIT {
       assertThat(counts(restore)).isEqualTo("{changed=1, unreadable=2}");
       assertThat(restore.unreadableKeys()).containsExactly("deleted", "overwritten");
     }
-    var usage = catalog.call(CatalogContract.GET_BUCKET, new GetBucket(bucket)).usage();
+    var usage = usage();
     assertThat(usage.coveredBytes()).as("what was not copied still counts").isEqualTo(200);
 
     deleteAllVersions();
@@ -466,12 +468,11 @@ class BucketRestoreIT {
 
   @ParameterizedTest
   @ValueSource(strings = {"soft-renamed", "soft-versioned-renamed"})
-  void objectThatWasRenamedBeforeTheEmptyingReturnsUnderItsLastName(String kind) {
+  void moveBeforeTheEmptyingIsNotUndone(String kind) {
     create(kind);
-    put("a", "other");
-    rename("a", "b");
-    rename("b", "c");
-    age("2 seconds");
+    put("a", "c", "other");
+    move("a", "b");
+    move("b", "c");
     long before = data();
     deleteAllVersions();
     deleteBucket();
@@ -482,33 +483,100 @@ class BucketRestoreIT {
 
   @ParameterizedTest
   @ValueSource(strings = {"soft-moved", "soft-versioned-moved"})
-  void objectThatWasRenamedDuringTheEmptyingReturnsOnce(String kind) {
+  void objectThatWasRenamedDuringTheEmptyingReturnsUnderBothNames(String kind) {
     create(kind);
-    put("a", "first", "second", "third");
+    put("a", "b", "first", "second", "third");
     delete("first", "second", "third");
-    rename("a", "b");
-    put("temporary");
-    rename("temporary", "final");
+    move("a", "moved");
+    copy("b", "copied");
+    delete("b");
     age("2 seconds");
     deleteAllVersions();
     deleteBucket();
 
     run(WITHOUT_TIME);
 
-    assertThat(browse(now(), null)).containsExactly("a", "final", "first", "second", "third");
+    assertThat(browse(now(), null))
+        .containsExactly("a", "b", "copied", "first", "moved", "second", "third");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"soft-copied", "soft-versioned-copied"})
+  void copyThatWasMadeJustBeforeASlowEmptyingReturnsWithItsSource(String kind) {
+    create(kind);
+    put("a");
+    copy("a", "b");
+    delete("a");
+    age("2 seconds");
+    delete("b");
+    deleteAllVersions();
+    deleteBucket();
+
+    run(WITHOUT_TIME);
+
+    assertThat(browse(now(), null)).containsExactly("a", "b");
   }
 
   @Test
-  void copyThatWasMadeJustBeforeTheEmptyingReturnsWithItsSource() {
-    create("soft-copied");
-    put("a");
-    copy("a", "b");
-    age("2 seconds");
-    delete("a");
-    delete("b");
-    deleteBucket();
+  void earlierRestoresStillCountOnceInARestoredBucket() {
+    create("soft-versioned-revived");
+    put("a", "b");
+    var good = now();
+    for (int round = 0; round < 2; round++) {
+      delete("a");
+      run(to(good));
+    }
+    for (int round = 0; round < 2; round++) {
+      var full = now();
+      deleteAllVersions();
+      deleteBucket();
+      run(to(full));
+      assertThat(usage().countedBytes()).isEqualTo(200);
+      assertThat(usage().coveredVersions()).isEqualTo(4);
+    }
+    assertThat(countMiscounted()).isZero();
+  }
 
-    assertThat(counts(run(WITHOUT_TIME))).isEqualTo("{returned=2}");
+  @Test
+  void nullCopyCountsOnceAndCannotBeOverwrittenBeyondTheQuota() {
+    create("soft-versioned-null");
+    catalog.sql("UPDATE bucket SET quota_bytes = 100 WHERE name = 'soft-versioned-null'");
+    put("key");
+    var good = now();
+    setVersioning("Suspended");
+    for (int round = 0; round < 2; round++) {
+      delete("key");
+      assertThat(usage().countedBytes()).isEqualTo(100);
+      run(to(good));
+      assertThat(usage().countedBytes()).isEqualTo(100);
+    }
+
+    var overwrite = catalog.commitRequest(session, bucket, "key", WritePrecondition.NONE);
+    assertThat(catalog.expectFailure(CatalogContract.COMMIT_OBJECT, overwrite).text())
+        .contains("quota");
+    assertThat(countMiscounted()).isZero();
+  }
+
+  /// A restore from the replica sends this request for a version that the primary still has.
+  @Test
+  void dataCountsOnceWhicheverOfItsRestoredVersionsRemain() {
+    create("soft-versioned-shared");
+    var original = catalog.put(session, bucket, "key").versionId();
+    var copies = new ArrayList<String>();
+    for (int round = 0; round < 3; round++) {
+      copies.add(restoreVersion(original, copies.isEmpty() ? original : copies.getLast()));
+      assertThat(usage().countedBytes()).isEqualTo(100);
+    }
+
+    deleteVersion(copies.get(2));
+    assertThat(usage().countedBytes()).isEqualTo(100);
+    var ofRetained = restoreVersion(copies.get(2), copies.get(1));
+    for (var id : List.of(original, ofRetained, copies.get(1), copies.get(0))) {
+      assertThat(List.of(usage().countedObjects(), usage().countedBytes()))
+          .containsExactly(1L, 100L);
+      deleteVersion(id);
+    }
+    assertThat(countMiscounted()).isZero();
   }
 
   @Test
@@ -527,7 +595,7 @@ class BucketRestoreIT {
     var remove = List.of(new DeleteKey("key", copy, WritePrecondition.NONE));
     catalog.call(CatalogContract.DELETE_OBJECTS, new DeleteObjects(bucket, remove));
 
-    var usage = catalog.call(CatalogContract.GET_BUCKET, new GetBucket(bucket)).usage();
+    var usage = usage();
     assertThat(usage.countedBytes()).isPositive().isEqualTo(counted);
     assertThat(countMiscounted()).isZero();
   }
@@ -550,7 +618,7 @@ class BucketRestoreIT {
             .toList();
     catalog.call(CatalogContract.DELETE_OBJECTS, new DeleteObjects(bucket, ids));
 
-    var usage = catalog.call(CatalogContract.GET_BUCKET, new GetBucket(bucket)).usage();
+    var usage = usage();
     assertThat(List.of(usage.objects(), usage.markers(), usage.coveredVersions()))
         .containsExactly(1L, 0L, 0L);
     assertThat(countMiscounted()).isZero();
@@ -859,19 +927,45 @@ class BucketRestoreIT {
     catalog.call(CatalogContract.DELETE_OBJECTS, new DeleteObjects(bucket, deletes.toList()));
   }
 
-  private void copy(String sourceKey, String key) {
-    var find = new CatalogContract.FindObject(bucket, sourceKey, null);
-    var source = catalog.call(CatalogContract.FIND_OBJECT, find);
-    var copy =
-        new ClientCopy(catalog.nextId(session), source.info(), WritePrecondition.NONE, sourceKey);
-    var versions = List.of(new SharedVersion(key, source.versionId(), null, copy));
-    catalog.call(
-        CatalogRetainedContract.SHARE_VERSIONS, new ShareVersions(bucket, versions, false));
+  private void deleteVersion(String id) {
+    var keys = List.of(new DeleteKey("key", id, WritePrecondition.NONE));
+    catalog.call(CatalogContract.DELETE_OBJECTS, new DeleteObjects(bucket, keys));
   }
 
-  private void rename(String sourceKey, String key) {
-    copy(sourceKey, key);
-    delete(sourceKey);
+  private String restoreVersion(String sourceId, String headId) {
+    share(/* restore= */ true, new SharedVersion("key", sourceId, headId, null));
+    return find("key").versionId();
+  }
+
+  private void copy(String sourceKey, String key) {
+    share(/* restore= */ false, copyOf(sourceKey, key));
+  }
+
+  /// Copies and deletes in one transaction, as `buckets move` does.
+  private void move(String sourceKey, String key) {
+    var deletion = new SharedVersion(sourceKey, null, find(sourceKey).versionId(), null);
+    share(/* restore= */ false, copyOf(sourceKey, key), deletion);
+  }
+
+  private SharedVersion copyOf(String sourceKey, String key) {
+    var source = find(sourceKey);
+    var copy =
+        new ClientCopy(catalog.nextId(session), source.info(), WritePrecondition.NONE, sourceKey);
+    return new SharedVersion(key, source.versionId(), null, copy);
+  }
+
+  private void share(boolean restore, SharedVersion... versions) {
+    var request = new ShareVersions(bucket, List.of(versions), restore);
+    catalog.call(CatalogRetainedContract.SHARE_VERSIONS, request);
+  }
+
+  private ObjectEntry find(String key) {
+    return catalog.call(
+        CatalogContract.FIND_OBJECT, new CatalogContract.FindObject(bucket, key, null));
+  }
+
+  private BucketUsage usage() {
+    return catalog.call(CatalogContract.GET_BUCKET, new GetBucket(bucket)).usage();
   }
 
   private static Instant now() {

@@ -98,6 +98,11 @@ public record BucketUsage(
     return new BucketUsage(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, sizeBytes);
   }
 
+  /// Returns only the covered versions and their bytes.
+  public BucketUsage onlyCovered() {
+    return new BucketUsage(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, coveredVersions, coveredBytes);
+  }
+
   /// Returns what counts towards a limit on bytes.
   public long countedBytes() {
     return bytes + retainedBytes - coveredBytes;

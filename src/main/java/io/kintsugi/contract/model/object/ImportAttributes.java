@@ -48,6 +48,10 @@ public final class ImportAttributes {
   /// The [FormerAccess] of a version whose tags or ACL a rejoin has overwritten.
   public static final String FORMER = PREFIX + "former";
 
+  /// The storage class that the primary site has assigned to the original. It places nothing on a
+  /// replica, which only keeps it for a restore.
+  public static final String PRIMARY_CLASS = PREFIX + "primary-class";
+
   /// For the commit only: the modification time.
   public static final String MODIFIED = PREFIX + "modified";
 

@@ -59,10 +59,6 @@ public final class BucketUsageCounters {
   private static final String IS_COVERED =
       "attributes ->> '%s' IS NOT DISTINCT FROM '1'".formatted(VersionAttributes.COVERED);
 
-  private static final String ADD_COVERED =
-      "UPDATE bucket_usage SET covered_versions = covered_versions + $2,"
-          + " covered_bytes = covered_bytes + $3 WHERE bucket_id = $1";
-
   /// Selects the change of the counters for each of the deleted versions `$1`.
   private static final String DELETED =
       """
@@ -206,7 +202,9 @@ public final class BucketUsageCounters {
           // Buckets with the same owner share a quota.
           var growths = new LinkedHashMap<QuotaUsage, BucketUsage>();
           for (var row : rows) {
-            var growth = toUsage(row, "growth").minus(exempt);
+            // A write that replaces a restored copy makes its original count again.
+            var delta = deltas.getOrDefault(row.getInteger("bucket_id"), BucketUsage.ZERO);
+            var growth = toUsage(row, "growth").plus(delta.onlyCovered()).minus(exempt);
             toQuotas(row).forEach(quota -> growths.merge(quota, growth, BucketUsage::plus));
           }
           growths.forEach(BucketUsageCounters::requireRoom);
@@ -250,11 +248,6 @@ public final class BucketUsageCounters {
     int bucketId = row.getInteger("bucket_id");
     var discarded = written.getOrDefault(bucketId, BucketUsage.ZERO).minus(toUsage(row, "growth"));
     return GarbageQuota.add(tx, bucketId, row.getString("owner"), discarded);
-  }
-
-  /// Counts versions that have just become covered. It must follow [ChangeSequencer#append].
-  public static Future<?> addCovered(SqlConnection tx, int bucketId, long versions, long bytes) {
-    return Database.run(tx, ADD_COVERED, bucketId, versions, bytes);
   }
 
   public static void requireRoom(QuotaUsage quota, BucketUsage growth) {

@@ -1,6 +1,7 @@
 package io.kintsugi.metadata.catalog.object;
 
 import static io.kintsugi.common.encryption.EncryptionMetadata.KEY_HEADER;
+import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.common.journal.StoredObjectMapper;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
@@ -11,6 +12,7 @@ import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareResults;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
 import io.kintsugi.contract.model.bucket.BucketUsage;
+import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.ObjectRetention;
 import io.kintsugi.contract.model.object.VersionAttributes;
@@ -170,14 +172,53 @@ public final class ShareTransaction {
             plan.makeRemovalsUndoable();
           }
           plan.setVersions(heads.result(), noncurrentNulls.result());
-          var results = new ArrayList<LongFunction<ShareResult>>();
-          for (var version : versions) {
-            results.add(add(plan, bucket, version));
-          }
-          return write(tx, bucket, plan)
-              .map(seq -> new ShareResults(results.stream().map(r -> r.apply(seq)).toList()))
-              .map(plan.sequencer()::attachTo);
+          var copied = findCoveringSources(plan, bucket);
+          return CoveredVersions.coverOriginals(
+                  tx, bucket.id(), request.bucket(), copied, plan.sequencer())
+              .compose(_ -> addAndWrite(tx, bucket, plan));
         });
+  }
+
+  private Future<Logged<ShareResults>> addAndWrite(
+      SqlConnection tx, LockedBucket bucket, DeletePlan plan) {
+    var results = new ArrayList<LongFunction<ShareResult>>();
+    for (var version : request.versions()) {
+      results.add(add(plan, bucket, version));
+    }
+    return write(tx, bucket, plan)
+        .map(seq -> new ShareResults(results.stream().map(r -> r.apply(seq)).toList()))
+        .map(plan.sequencer()::attachTo);
+  }
+
+  /// Returns the sources that a restore is going to copy on top of the history of their key.
+  private List<UUID> findCoveringSources(DeletePlan plan, LockedBucket bucket) {
+    if (!request.restore() || stacksVersions || bucket.versioning() == VersioningMode.NEVER) {
+      return List.of();
+    }
+    var ids = new ArrayList<UUID>();
+    var seenKeys = new HashSet<String>();
+    for (var version : request.versions()) {
+      if (seenKeys.add(version.key())
+          && version.sourceId() != null
+          && plan.isUnchanged(version.key(), version.expectedHeadId())
+          && findObstacle(version) == null) {
+        ids.add(SqlIds.uuid(version.sourceId()));
+      }
+    }
+    return ids;
+  }
+
+  /// Returns why the source of a version cannot be shared, or null if it can.
+  private @Nullable ShareOutcome findObstacle(SharedVersion version) {
+    var source = sources.get(version.sourceId());
+    if (source == null
+        || !source.getString("key").equals(version.keyOfSource())
+        || (source.getBoolean("gone") && !version.key().equals(version.keyOfSource()))) {
+      return ShareOutcome.SOURCE_GONE;
+    }
+    return source.getBoolean("unreadable") && !mayShareUnreadable(version, source)
+        ? ShareOutcome.SOURCE_UNREADABLE
+        : null;
   }
 
   /// A restore must not destroy what it replaces, so it ignores that versioning is suspended.
@@ -225,15 +266,11 @@ public final class ShareTransaction {
       plan.delete(new DeleteKey(key, null, WritePrecondition.NONE));
       return only(ShareOutcome.COMMITTED);
     }
-    var source = sources.get(version.sourceId());
-    if (source == null
-        || !source.getString("key").equals(version.keyOfSource())
-        || (source.getBoolean("gone") && !key.equals(version.keyOfSource()))) {
-      return only(ShareOutcome.SOURCE_GONE);
+    var obstacle = findObstacle(version);
+    if (obstacle != null) {
+      return only(obstacle);
     }
-    if (source.getBoolean("unreadable") && !mayShareUnreadable(version, source)) {
-      return only(ShareOutcome.SOURCE_UNREADABLE);
-    }
+    var source = requireNonNull(sources.get(version.sourceId()));
     // A restore ignores the default retention, with which an attacker could lock the data for good.
     var info =
         copy == null
@@ -309,7 +346,7 @@ public final class ShareTransaction {
   private Map<String, String> restoredAttributes(
       LockedBucket bucket, Row source, Map<String, String> stored) {
     var access = restoredAccess.get(SqlIds.hex(source.getUUID(0)));
-    var kept = new ArrayList<String>();
+    var kept = new ArrayList<>(List.of(ImportAttributes.PRIMARY_CLASS));
     if (access == null) {
       kept.addAll(List.of(VersionAttributes.OWNER, VersionAttributes.TAG_PREFIX));
     }

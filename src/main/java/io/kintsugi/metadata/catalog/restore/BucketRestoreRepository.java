@@ -30,7 +30,6 @@ import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
-import io.kintsugi.metadata.catalog.object.CoveredVersions;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.metadata.catalog.object.RetentionCap;
@@ -441,12 +440,7 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
     var written =
         writes.isEmpty()
             ? Future.succeededFuture(new ShareResults(List.of()))
-            : CoveredVersions.markAndWrite(
-                tx,
-                bucket.getInteger("bucket_id"),
-                request.bucket(),
-                writes,
-                () -> new ShareTransaction(request, env, lockCap, attributes).run(tx));
+            : new ShareTransaction(request, env, lockCap, attributes).run(tx);
     return written.map(shared -> {
       for (int i = 0; i < writes.size(); i++) {
         var key = writes.get(i).key();

@@ -34,18 +34,18 @@ final class RemovalQuery {
 
   /// Classifies the last `$3` changes before `$2`, and sums them up by time. A change removes a
   /// version, or adds one to a versioned bucket. Other writes are known from what was removed
-  /// later. `$4` leaves out the removals that belong to a rename.
+  /// later. `$4` leaves out the removals that belong to a move.
   private static final String CHANGES =
       """
       WITH latest AS MATERIALIZED (
         SELECT at, CASE
-                 WHEN $4 AND added = v.marker AND at = renamed_at((
+                 WHEN $4 AND added = v.marker AND was_moved_at((
                    SELECT version_id FROM version s
                     WHERE (s.data_id IS NOT NULL OR s.live_references IS NOT NULL)
                       AND s.version_id = CASE WHEN NOT added THEN v.version_id ELSE (
                         SELECT version_id FROM retained_version
-                         WHERE bucket_id = $1 AND key = v.key AND seq < v.seq ORDER BY seq DESC LIMIT 1) END))
-                 THEN 'rename'
+                         WHERE bucket_id = $1 AND key = v.key AND seq < v.seq ORDER BY seq DESC LIMIT 1) END), at)
+                 THEN 'move'
                  WHEN added AND v.marker THEN 'marker'
                  WHEN added THEN CASE
                    WHEN (SELECT true FROM version p WHERE p.bucket_id = $1 AND p.key = v.key
@@ -106,12 +106,12 @@ final class RemovalQuery {
 
   private final SqlConnection tx;
   private final int bucketId;
-  private final boolean skipsRenames;
+  private final boolean skipsMoves;
   private final RemovalTimeline timeline = new RemovalTimeline();
 
-  private RemovalQuery(SqlConnection tx, Row bucket, boolean skipsRenames) {
+  private RemovalQuery(SqlConnection tx, Row bucket, boolean skipsMoves) {
     this.tx = tx;
-    this.skipsRenames = skipsRenames;
+    this.skipsMoves = skipsMoves;
     bucketId = bucket.getInteger("bucket_id");
     Database.preferIndexOrder(tx);
   }
@@ -119,7 +119,7 @@ final class RemovalQuery {
   static Future<Bursts> listBursts(SqlConnection tx, ListBursts request) {
     return BucketHistoryQuery.findBucket(tx, request.bucket(), null)
         .compose(bucket ->
-            new RemovalQuery(tx, bucket, /* skipsRenames= */ false)
+            new RemovalQuery(tx, bucket, /* skipsMoves= */ false)
                 .readBursts(bucket, request.before())
                 .compose(page ->
                     bucket.getLong("deleted_seq") == null || request.before() != null
@@ -160,7 +160,7 @@ final class RemovalQuery {
   /// Returns the last moment before a deleted bucket was emptied.
   ///
   /// Delete markers belong to the emptying only if they hid most objects, as those of `aws s3 rb
-  /// --force` do. Renames never do.
+  /// --force` do. Moves never do.
   static Future<Instant> findTimeBeforeEmptying(SqlConnection tx, Row bucket) {
     return Database.run(
             tx,
@@ -170,13 +170,13 @@ final class RemovalQuery {
             bucket.getValue("deleted_at"))
         .map(RemovalQuery::endOfRestore)
         .compose(restored ->
-            new RemovalQuery(tx, bucket, /* skipsRenames= */ true)
+            new RemovalQuery(tx, bucket, /* skipsMoves= */ true)
                 .findStart(Step::deletes, restored, null)
                 .map(found -> found.orElse(time(bucket, "deleted_at")))
                 .compose(start ->
                     bucket.getValue("versioning") == null
                         ? Future.succeededFuture(start)
-                        : new RemovalQuery(tx, bucket, /* skipsRenames= */ true)
+                        : new RemovalQuery(tx, bucket, /* skipsMoves= */ true)
                             .includeMarkers(bucket, restored, start)))
         .map(start -> justBefore(bucket, start));
   }
@@ -292,7 +292,7 @@ final class RemovalQuery {
 
   private Future<List<Row>> readChanges(@Nullable Instant before, int max) {
     return Database.runInIndexOrder(
-            tx, CHANGES, bucketId, BucketHistoryQuery.toSql(before), max, skipsRenames)
+            tx, CHANGES, bucketId, BucketHistoryQuery.toSql(before), max, skipsMoves)
         .map(rows -> SqlRows.map(rows, row -> row));
   }
 

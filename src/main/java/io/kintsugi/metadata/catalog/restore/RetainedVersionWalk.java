@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.catalog.restore;
 
+import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareOutcome;
@@ -12,15 +13,20 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
+import io.kintsugi.metadata.catalog.object.CoveredVersions;
+import io.kintsugi.metadata.catalog.object.CoveredVersions.OldVersion;
 import io.kintsugi.metadata.catalog.object.RetentionCap;
 import io.kintsugi.metadata.catalog.object.ShareTransaction;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.UUID;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -60,9 +66,8 @@ final class RetainedVersionWalk {
           + SIBLINGS
           + " AND l.seq > r.seq AND NOT lv.marker ORDER BY l.seq LIMIT 1)";
 
-  /// `$9` selects the objects that were created after the time, unless they were renamed or are the
-  /// new name of one that returns. `present` is the data that a live version has, or one at the
-  /// time had, for the keys in which versions share data.
+  /// `$9` selects the objects that were created after the time. `present` is the data that a live
+  /// version has, or one at the time had, for the keys in which versions share data.
   ///
   /// The second branch returns no row. It only reports those that the table has lost.
   private static final String PAGE =
@@ -77,7 +82,8 @@ final class RetainedVersionWalk {
         SELECT r.key, r.seq, r.version_id, r.deleted_at, v.*
           FROM (SELECT * FROM retained_version WHERE %1$s) r, LATERAL (
             SELECT marker, coalesce(committed, created) AS since, coalesce(data_id, version_id) AS data,
-                   data_id IS NOT NULL OR live_references IS NOT NULL AS shared
+                   data_id IS NOT NULL OR live_references IS NOT NULL AS shared,
+                   attributes ->> 'covered' IS NOT NULL AS was_covered
               FROM version WHERE version_id = r.version_id OFFSET 0) v),
       present AS MATERIALIZED (
         SELECT d.data FROM scope, (SELECT DISTINCT key FROM page WHERE shared) r, LATERAL (
@@ -86,7 +92,7 @@ final class RetainedVersionWalk {
                      WHERE n.bucket_id = $1 AND n.key = r.key AND noncurrent
           UNION ALL SELECT coalesce(data_id, version_id) FROM object o JOIN version USING (version_id)
                      WHERE o.bucket_id = $1 AND o.key = r.key OFFSET 0) d)
-      SELECT r.key, r.seq, r.version_id, r.marker,
+      SELECT r.key, r.seq, r.version_id, r.marker, r.data, r.was_covered,
              (SELECT deleted_seq > $8 FROM retained_version
                WHERE bucket_id = $1 AND key = r.key ORDER BY seq DESC LIMIT 1) AS touched,
              CASE WHEN NOT (everything OR r.key = ANY($4) OR r.key ^@ ANY($3)) THEN 'UNSELECTED'
@@ -101,11 +107,6 @@ final class RetainedVersionWalk {
                  THEN 'NONCURRENT' ELSE 'CURRENT' END
                WHEN $9 AND NOT r.marker AND NOT is_past(r.since, $2, ahead) AND CASE WHEN %4$s THEN false
                  ELSE (SELECT lv.marker FROM %2$s AND %3$s ORDER BY l.seq DESC LIMIT 1) IS NOT false END
-                 AND CASE WHEN r.shared THEN renamed_at(r.version_id) IS NULL AND NOT EXISTS (
-                   SELECT FROM other_retained_names(r.version_id) o
-                    WHERE (everything OR o.key = ANY($4) OR o.key ^@ ANY($3))
-                      AND CASE WHEN is_past(o.since, $2, ahead) THEN renamed_at(o.version_id) > $2 END)
-                 ELSE true END
                  THEN 'CURRENT'
                WHEN r.shared AND r.data IN (SELECT data FROM present) THEN 'COPIED'
                WHEN %4$s
@@ -113,7 +114,7 @@ final class RetainedVersionWalk {
                  OR (SELECT true FROM %2$s AND %3$s ORDER BY l.seq LIMIT 1) THEN 'ABSENT_VERSION'
                ELSE 'ABSENT_OBJECT' END AS past_state
         FROM scope, page r
-       UNION ALL SELECT NULL, NULL, NULL, NULL, NULL, NULL
+       UNION ALL SELECT NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL
         FROM (SELECT key, version_id FROM expected_retained WHERE %1$s) e
        WHERE NOT require_retained_row(version_id, $1, key)
        ORDER BY key DESC, seq
@@ -272,7 +273,27 @@ final class RetainedVersionWalk {
             IntStream.range(0, versions.size())
                 .filter(i -> shared.results().get(i).outcome() == ShareOutcome.COMMITTED)
                 .mapToObj(i -> versions.get(i).key())
-                .collect(Collectors.toSet()));
+                .collect(Collectors.toSet()))
+        .compose(written -> coverAgain(tx, rows, written).map(written));
+  }
+
+  /// Covers what an earlier restore had covered, if its copy has returned too.
+  private Future<?> coverAgain(SqlConnection tx, List<Row> rows, Set<String> written) {
+    var covered = new ArrayList<OldVersion>();
+    var byKey = rows.stream().collect(Collectors.groupingBy(RetainedVersionWalk::keyOf));
+    for (var key : written) {
+      var laterData = new HashSet<UUID>();
+      int newerVersions = 0;
+      for (var row : requireNonNull(byKey.get(key)).reversed()) {
+        boolean copied =
+            row.getBoolean("marker") ? !laterData.isEmpty() : !laterData.add(row.getUUID("data"));
+        if (copied && row.getBoolean("was_covered")) {
+          covered.add(new OldVersion(key, newerVersions));
+        }
+        newerVersions++;
+      }
+    }
+    return CoveredVersions.coverOldVersions(tx, bucketId, restore.id().bucket(), covered);
   }
 
   private SharedVersion toSharedVersion(Row row) {
