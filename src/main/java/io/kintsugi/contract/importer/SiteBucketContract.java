@@ -95,6 +95,8 @@ public final class SiteBucketContract {
   ///   original
   /// @param owner the user whose quota applies
   /// @param documents as they are stored, including the bucket's own lifecycle rules
+  /// @param primaryClass the storage class that it has on the primary, or null for the default one.
+  ///   A replica only keeps the name for a restore
   public record SiteBucket(
       String name,
       long identity,
@@ -102,7 +104,8 @@ public final class SiteBucketContract {
       @Nullable String versioning,
       BucketQuota quota,
       @Nullable String owner,
-      Map<BucketDocumentKind, String> documents) {
+      Map<BucketDocumentKind, String> documents,
+      @Nullable String primaryClass) {
     public SiteBucket {
       documents = Map.copyOf(documents);
     }

@@ -1,8 +1,10 @@
 package io.kintsugi.contract.importer;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.bucket.BucketNames;
+import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Duration;
@@ -37,7 +39,8 @@ public final class SiteFeedContract {
           VersionAttributes.TAG_PREFIX,
           VersionAttributes.LOCK_PREFIX,
           VersionAttributes.ACL,
-          VersionAttributes.OWNER);
+          VersionAttributes.OWNER,
+          ImportAttributes.PRIMARY_CLASS);
 
   public static final RpcMethod<AdmitPeer, PeerGrant> ADMIT_PEER =
       new RpcMethod<>("import.call.admit-peer.v1", AdmitPeer.class, PeerGrant.class).singleton();
@@ -223,15 +226,17 @@ public final class SiteFeedContract {
   /// @param id the text `null` for the null version
   /// @param etag null for a delete marker
   /// @param modified in whole milliseconds
-  /// @param attributes only [#COPIED_ATTRIBUTES]
+  /// @param attributes only [#COPIED_ATTRIBUTES], without the class, which earlier releases refuse
   /// @param customerKey whether it is encrypted with SSE-C, and so cannot be copied
+  /// @param primaryClass its [ImportAttributes#PRIMARY_CLASS], or null if it follows its bucket
   public record SiteVersion(
       String id,
       long sizeBytes,
       @Nullable String etag,
       Instant modified,
       Map<String, String> attributes,
-      boolean customerKey) {
+      boolean customerKey,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String primaryClass) {
     public SiteVersion {
       attributes = Map.copyOf(attributes);
     }

@@ -54,7 +54,8 @@ final class BucketSettingsBackup {
               'max_bytes', quota_bytes, 'max_objects', quota_objects)), '{}')::text),
            ('soft-delete', soft_delete_seconds::text), ('versioning', versioning), ('class', class),
            ('storage-class', settings ->> 'storage_class'),
-           ('placement', (settings - 'storage_class' || jsonb_build_object('layout', k || '+' || m, 'strategy', strategy))::text)
+           ('placement', (settings - 'storage_class' - 'primary_class'
+                           || jsonb_build_object('layout', k || '+' || m, 'strategy', strategy))::text)
          ) v WHERE b.name = o.name
          UNION ALL
          SELECT 'notifications', jsonb_agg(jsonb_build_object(

@@ -14,6 +14,7 @@ import io.kintsugi.e2e.support.RunningSite.ListedVersion;
 import io.kintsugi.e2e.support.SoftDeleteAdmin;
 import io.kintsugi.storage.driver.FaultyTcpProxy.FaultMode;
 import io.vertx.core.json.JsonObject;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Base64;
@@ -62,6 +63,7 @@ class ReplicaRestoreIT {
         this::restoreFromAPausedReplica,
         this::restoreToATimeWhenAnObjectCouldNotBeCopied,
         this::changeAccessBeforeTheReplicaFollowsAgain,
+        this::restoreStorageClassesThatTheReplicaLacks,
         this::demoteDuringARestore);
   }
 
@@ -300,6 +302,37 @@ class ReplicaRestoreIT {
     assertThat(a.runCommand("replication restore").out()).contains("done: 1001 restored");
     assertThat(keysOf("logs")).hasSize(PAGE_KEYS + 1);
     assertThat(a.store().get("logs", "large")).isEqualTo(LARGE);
+    assertReplicaFollowsAgain();
+  }
+
+  private void restoreStorageClassesThatTheReplicaLacks() throws Exception {
+    for (var id : List.of("ssd-1", "ssd-2", "hdd-1", "hdd-2")) {
+      var path = Files.createDirectory(directory.resolve(id));
+      a.runCommand("origins add %s local path=%s".formatted(id, path));
+    }
+    a.runCommand("classes create fast ssd-1 ssd-2 --layout 1+1");
+    a.runCommand("classes create retired hdd-1 hdd-2 --layout 1+1");
+    a.runCommand("buckets add unused --storage-class retired");
+    a.runCommand("buckets add tiers --storage-class fast");
+    awaitReplica();
+    a.s3().deleteBucket(r -> r.bucket("unused"));
+    a.runCommand("classes remove retired");
+    a.runCommand("classes create cold hdd-1 hdd-2 --layout 1+1");
+    a.store().put("tiers", "follows", GOOD);
+    a.s3()
+        .putObject(
+            r -> r.bucket("tiers").key("named").storageClass("cold"), RequestBody.fromBytes(GOOD));
+    var to = awaitReplica();
+    keysOf("tiers").forEach(key -> a.s3().deleteObject(r -> r.bucket("tiers").key(key)));
+    a.s3().deleteBucket(r -> r.bucket("tiers"));
+
+    assertThat(restore("tiers --to " + to)).contains("done: 2 restored");
+    assertThat(restore("unused")).contains("done");
+
+    a.store().put("tiers", "new", GOOD);
+    assertThat(a.s3().listObjectsV2(r -> r.bucket("tiers")).contents())
+        .map(object -> object.key() + " " + object.storageClassAsString())
+        .containsExactly("follows fast", "named cold", "new fast");
     assertReplicaFollowsAgain();
   }
 

@@ -108,7 +108,8 @@ class ReplicaBucketIT {
   private static ApplySiteBucket settings(
       String name, long identity, Map<BucketDocumentKind, String> documents) {
     var versioning = documents.containsKey(OBJECT_LOCK) ? "Enabled" : null;
-    var bucket = new SiteBucket(name, identity, "critical", versioning, TINY, "ann", documents);
+    var bucket =
+        new SiteBucket(name, identity, "critical", versioning, TINY, "ann", documents, null);
     return new ApplySiteBucket(bucket, 600, "ann", false);
   }
 

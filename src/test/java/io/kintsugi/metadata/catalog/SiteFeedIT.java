@@ -219,8 +219,9 @@ class SiteFeedIT {
     assertThat(versions)
         .hasSize(3)
         .startsWith(
-            new SiteVersion("null", 100, first.info().etag(), time, Map.of(), false),
-            new SiteVersion("an-imported-version", 100, second.info().etag(), time, tags, true));
+            new SiteVersion("null", 100, first.info().etag(), time, Map.of(), false, null),
+            new SiteVersion(
+                "an-imported-version", 100, second.info().etag(), time, tags, true, null));
     assertThat(versions.getLast().etag()).isNull();
     assertThat(histories("unknown", "")).isEqualTo(new SiteHistories(null, List.of(), false));
   }

@@ -48,6 +48,7 @@ record ReplicaBucketRow(
         && wanted.identity() == sharedIdentity
         && wanted.bucketClass().equals(present.bucketClass())
         && Objects.equals(wanted.versioning(), present.versioning())
+        && Objects.equals(wanted.primaryClass(), present.primaryClass())
         && wanted.quota().equals(present.quota())
         && (request.owner() == null || request.owner().equals(present.owner()))
         && documentsAfter(request).equals(present.documents());

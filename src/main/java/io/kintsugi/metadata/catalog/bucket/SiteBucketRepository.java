@@ -70,7 +70,11 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
       """;
 
   private static final String SELECT =
-      "SELECT b.*, (SELECT coalesce(jsonb_object_agg(kind, content), '{}') FROM %s) AS documents, "
+      """
+      SELECT b.*, (SELECT coalesce(jsonb_object_agg(kind, content), '{}') FROM %s) AS documents,
+             b.settings ->> CASE WHEN is_replica_bucket(b.name) THEN 'primary_class' ELSE 'storage_class' END
+               AS primary_class,
+      """
           .formatted(DOCUMENTS);
 
   /// A page ends after a MiB of documents, whose lengths PostgreSQL knows without reading them.
@@ -147,6 +151,7 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
       """
       UPDATE bucket SET class = $2, versioning = $3, quota_bytes = $4, quota_objects = $5,
              owner = coalesce($6, owner), version = version + 1,
+             settings = jsonb_strip_nulls(settings || jsonb_build_object('primary_class', $8::text)),
              soft_delete_seconds = nullif(greatest(soft_delete_seconds, $7::bigint), 0),
              retained_since = coalesce(retained_since, CASE WHEN $7 > 0 THEN clock_timestamp() END)
        WHERE name = $1 RETURNING
@@ -214,7 +219,8 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
         row.getString("versioning"),
         BucketUsageCounters.toQuota(row),
         row.getString("owner"),
-        documents);
+        documents,
+        row.getString("primary_class"));
   }
 
   private Future<ReplicaBuckets> list(ListReplicaBuckets request) {
@@ -390,7 +396,8 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
                 wanted.quota().maxBytes(),
                 wanted.quota().maxObjects(),
                 request.owner(),
-                present.identity() == 0 ? request.softDeleteSeconds() : 0))
+                present.identity() == 0 ? request.softDeleteSeconds() : 0,
+                wanted.primaryClass()))
         .map(rows -> rows.iterator().next())
         .compose(row -> BucketRepository.logChange(tx, row, ChangeKind.BUCKET_UPDATED, Map.of()))
         .compose(_ -> sequencer.isEmpty() ? Future.succeededFuture() : sequencer.append(tx))

@@ -36,21 +36,28 @@ final class SiteHistoryQuery {
   private static final String KEYS = "SELECT known_keys($1, $2, NULL, " + MAX_KEYS + ")";
 
   /// Ends with the row that exceeds `$3` bytes of JSON, if there is one. A version takes at most
-  /// 200 bytes, plus its imported id and its attributes, which escapes can triple.
+  /// 200 bytes, plus its imported id, its class and its attributes, which escapes can triple.
   private static final String VERSIONS =
       """
       SELECT * FROM (
         SELECT *, sum(bytes) OVER (ORDER BY i ROWS UNBOUNDED PRECEDING) AS total_bytes FROM (
           SELECT u.i, v.seq, v.version_id, v.null_version, v.size_bytes, v.etag, v.marker, v.created,
-                 copied, imported_id, (v.headers ->> '%s' ^@ '%s') IS TRUE AS customer_key,
-                 200 + coalesce(length(imported_id), 0) + 3 * octet_length(copied::text) AS bytes
+                 copied, imported_id, primary_class,
+                 (v.headers ->> '%s' ^@ '%s') IS TRUE AS customer_key,
+                 200 + coalesce(length(imported_id), 0) + coalesce(20 + length(primary_class), 0)
+                   + 3 * octet_length(copied::text) AS bytes
             FROM unnest($2::text[]) WITH ORDINALITY AS u(key, i), LATERAL (
               SELECT * FROM version WHERE version_id = (
                 SELECT version_id FROM object WHERE bucket_id = $1 AND key = u.key)
               UNION ALL SELECT * FROM version WHERE bucket_id = $1 AND key = u.key AND noncurrent
               OFFSET 0) v, LATERAL (
-              SELECT v.attributes - '{import:id,import:source,import:state}'::text[] AS copied,
-                     v.attributes ->> 'import:id' AS imported_id) a
+              SELECT v.attributes - '{import:id,import:source,import:state,import:primary-class}'::text[] AS copied,
+                     v.attributes ->> 'import:id' AS imported_id,
+                     CASE WHEN (SELECT is_replica_bucket(name) FROM bucket WHERE bucket_id = $1)
+                            THEN v.attributes ->> 'import:primary-class'
+                          WHEN v.data_id IS NULL THEN v.storage_class
+                          ELSE (SELECT storage_class FROM version WHERE version_id = v.data_id)
+                     END AS primary_class OFFSET 0) a
            WHERE require_history($1, u.key, $3::bigint / 200 + 1)
            ORDER BY u.i LIMIT $3::bigint / 200 + 1) h) h
        WHERE total_bytes - bytes <= $3 ORDER BY i, seq
@@ -146,6 +153,7 @@ final class SiteHistoryQuery {
         row.getBoolean("marker") ? null : DigestColumns.reveal(row.getString("etag")),
         row.getOffsetDateTime("created").toInstant().truncatedTo(ChronoUnit.MILLIS),
         VersionAttributes.select(attributes, COPIED_ATTRIBUTES),
-        row.getBoolean("customer_key"));
+        row.getBoolean("customer_key"),
+        row.getString("primary_class"));
   }
 }

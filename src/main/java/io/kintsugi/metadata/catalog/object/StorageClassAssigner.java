@@ -18,7 +18,7 @@ import java.util.UUID;
 /// Assigns a storage class to the data of versions, and queues the segments that must move.
 ///
 /// The assignment is a journaled change of its own. It changes nothing that a client has stored, so
-/// it is no bucket event, and a replica does not learn of it.
+/// it is no bucket event, and is not in the feed of a replica.
 public final class StorageClassAssigner {
   /// Bounds the transaction and its journal record.
   public static final int MAX_OWNERS = 1_000;

@@ -3,6 +3,7 @@ package io.kintsugi.storage.importer.site;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.common.lease.LeaseTerm;
+import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.common.throttle.TaskLimiter;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogContract;
@@ -14,6 +15,8 @@ import io.kintsugi.contract.catalog.CatalogRetainedContract.MakeUndoable;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareOutcome;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract;
+import io.kintsugi.contract.catalog.CatalogStorageClassContract.ListStorageClasses;
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.importer.ImportContract.ImportIssue;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
@@ -63,6 +66,7 @@ final class RestoreCopy extends CopyContext implements RemovalRules {
   private final ReplicaContext replica;
   private final TaskLimiter largeTransfers = new TaskLimiter(BucketContext.LARGE_TRANSFERS);
   private @Nullable CopyProgress progress;
+  private StorageClasses classes = StorageClasses.NONE;
 
   RestoreCopy(
       LeaseTerm term, SourceConnector connector, SiteRow row, RestoreOrder order, LoanOffer offer) {
@@ -95,7 +99,11 @@ final class RestoreCopy extends CopyContext implements RemovalRules {
       @Nullable CopyProgress saved, Function<CopyProgress, Future<Void>> checkpoint) {
     progress = saved;
     return replica.run(() ->
-        readBucket()
+        request(CatalogStorageClassContract.LIST_STORAGE_CLASSES, new ListStorageClasses())
+            .compose(list -> {
+              classes = new StorageClasses(list.classes());
+              return readBucket();
+            })
             .compose(source ->
                 (saved == null ? begin(source, checkpoint) : Future.<Void>succeededFuture())
                     .compose(_ ->
@@ -141,7 +149,7 @@ final class RestoreCopy extends CopyContext implements RemovalRules {
     var counts = new HashMap<>(offer.counts());
     counts.keySet().retainAll(ReplicaRestoreContract.REPLICA_COUNTS);
     return (identity == null
-            ? RestoreTarget.create(env().bus(), source)
+            ? RestoreTarget.create(env().bus(), source, findClass(source.primaryClass()))
             : RestoreTarget.require(env().bus(), name, identity))
         .map(target ->
             new CopyProgress(
@@ -233,13 +241,23 @@ final class RestoreCopy extends CopyContext implements RemovalRules {
         local.stream()
             .filter(version -> !ids.contains(version.importedId()))
             .collect(Collectors.toSet());
-    var marked = copies.stream().map(RestoreCopy::withAclOfPeer).toList();
+    var marked = copies.stream().map(this::withLocalAttributes).toList();
     return new KeySynchronizer(bucket, key, marked, local, spared, this).run();
   }
 
-  /// The ACL may name the other site's users, if this site has been a replica.
-  private static SourceVersion withAclOfPeer(SourceVersion version) {
+  /// Returns null unless this site has the class.
+  private @Nullable String findClass(@Nullable String className) {
+    return className == null ? null : classes.resolve(className);
+  }
+
+  /// Asks for the storage class that the version had here. The ACL may name the other site's users,
+  /// if this site has been a replica.
+  private SourceVersion withLocalAttributes(SourceVersion version) {
     var attributes = new HashMap<>(requireNonNull(version.attributes()));
+    var storageClass = findClass(attributes.remove(ImportAttributes.PRIMARY_CLASS));
+    if (storageClass != null) {
+      attributes.put(VersionAttributes.STORAGE_CLASS, storageClass);
+    }
     if (attributes.containsKey(VersionAttributes.ACL)) {
       attributes.put(ImportAttributes.PEER_ACL, "true");
     }

@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /// Finds or creates the primary's bucket that a restore from the replica writes to.
 final class RestoreTarget {
@@ -50,14 +51,28 @@ final class RestoreTarget {
   /// Creates a deleted bucket again, with the identity, the owner and the restrictions of the
   /// replica's copy. A bucket that has exactly these settings is taken for the one that was created
   /// before a crash.
-  static Future<SiteBucket> create(MessageBus bus, SiteBucket copy) {
+  ///
+  /// @param storageClass null for the default one
+  static Future<SiteBucket> create(MessageBus bus, SiteBucket copy, @Nullable String storageClass) {
     var name = copy.name();
     var documents = restrictionsOf(SiteBuckets.validate(copy));
     var creation = new CreateBucket(name, null, copy.bucketClass(), null, documents, copy.owner());
     var quota = new QuotaChange(copy.quota().maxBytes(), copy.quota().maxObjects());
     var settings =
         new UpdateBucket(
-            name, null, null, null, null, null, copy.versioning(), quota, null, null, null, null);
+            name,
+            null,
+            null,
+            null,
+            null,
+            null,
+            copy.versioning(),
+            quota,
+            null,
+            null,
+            null,
+            null,
+            storageClass);
     return find(bus, name)
         .compose(found ->
             found.isPresent()

@@ -47,6 +47,12 @@ record SiteBuckets(RuntimeEnvironment env, Duration softDelete, boolean identiti
   private static final Pattern USER =
       Pattern.compile(Principal.USER_NAME_SYNTAX + "|" + Principal.EXTERNAL_NAME_SYNTAX);
 
+  private static final Pattern CLASS_NAME = Pattern.compile("[\\w-]{1,32}");
+
+  static boolean isClassNameOrNull(@Nullable String name) {
+    return name == null || CLASS_NAME.matcher(name).matches();
+  }
+
   /// Throws [IllegalArgumentException] unless the page is in order and advances the listing.
   static void requireValid(ExportSiteBuckets request, SiteBucketPage page) {
     int size = Math.max(page.buckets().size(), page.trees().size());
@@ -125,6 +131,7 @@ record SiteBuckets(RuntimeEnvironment env, Duration softDelete, boolean identiti
       require(quota.maxBytes() == null || quota.maxBytes() > 0, "quota");
       require(quota.maxObjects() == null || quota.maxObjects() > 0, "quota");
       require(bucket.owner() == null || USER.matcher(bucket.owner()).matches(), "owner");
+      require(isClassNameOrNull(bucket.primaryClass()), "storage class");
       require(!bucket.hasObjectLock() || "Enabled".equals(bucket.versioning()), "versioning");
       bucket.documents().forEach((kind, text) -> requireReadable(bucket.name(), kind, text));
       return bucket;

@@ -258,6 +258,7 @@ final class SiteClient {
         (version.id().equals(SourceVersion.NULL_ID) || ImportAttributes.isVersionId(version.id()))
             && (etag == null ? version.sizeBytes() == 0 : ETAG.matcher(etag).matches())
             && version.sizeBytes() >>> 48 == 0
+            && SiteBuckets.isClassNameOrNull(version.primaryClass())
             && isTime(version.modified())
             && version.modified().truncatedTo(ChronoUnit.MILLIS).equals(version.modified()),
         "a version is invalid");

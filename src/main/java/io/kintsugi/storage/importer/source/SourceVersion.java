@@ -2,7 +2,9 @@ package io.kintsugi.storage.importer.source;
 
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteVersion;
+import io.kintsugi.contract.model.object.ImportAttributes;
 import java.time.Instant;
+import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
@@ -35,8 +37,13 @@ public record SourceVersion(
   }
 
   public static SourceVersion of(String key, SiteVersion v) {
+    var attributes = v.attributes();
+    if (v.primaryClass() != null) {
+      attributes = new HashMap<>(attributes);
+      attributes.put(ImportAttributes.PRIMARY_CLASS, v.primaryClass());
+    }
     return new SourceVersion(
-        key, v.id(), v.sizeBytes(), v.etag(), v.modified(), false, v.attributes(), v.customerKey());
+        key, v.id(), v.sizeBytes(), v.etag(), v.modified(), false, attributes, v.customerKey());
   }
 
   /// Lets the versions of a key share one string.

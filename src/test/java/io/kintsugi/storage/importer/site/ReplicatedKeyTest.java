@@ -33,13 +33,14 @@ class ReplicatedKeyTest {
     var visible = new VisibleVersion("v1", "other", "", false);
     var copy =
         new LocalVersion("k", "x", 0, "etag", time, "v1", "0123", "", "", false, false, visible);
-    var original = new SiteVersion("v1", 0, "etag", time, Map.of(), false);
+    var original = new SiteVersion("v1", 0, "etag", time, Map.of(), false, null);
     var history = new SiteHistory("k", List.of(original), false);
     assertThat(new ReplicatedKey(history, List.of(copy)).differs()).isFalse();
   }
 
   private static ReplicatedKey replicated(Map<String, String> attributes, SourceVersion... local) {
-    var version = new SiteVersion("v1", 0, "etag", Instant.ofEpochSecond(1), attributes, false);
+    var version =
+        new SiteVersion("v1", 0, "etag", Instant.ofEpochSecond(1), attributes, false, null);
     return new ReplicatedKey(
         new SiteHistory("k", List.of(version), false),
         Stream.of(local).map(TestVersions::originalOf).toList());

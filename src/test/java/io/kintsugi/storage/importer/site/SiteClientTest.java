@@ -143,7 +143,7 @@ class SiteClientTest {
   }
 
   private static SiteVersion version(String id, Map<String, String> attributes) {
-    return new SiteVersion(id, 1, "0".repeat(32), TIME, attributes, false);
+    return new SiteVersion(id, 1, "0".repeat(32), TIME, attributes, false, null);
   }
 
   private static SiteHistories page(String key, SiteVersion... versions) {

@@ -177,7 +177,8 @@ class SiteFollowerIT {
                                     null,
                                     new BucketQuota(null, null),
                                     null,
-                                    documents)),
+                                    documents,
+                                    null)),
                         List.of(),
                         null);
               };
@@ -279,7 +280,7 @@ class SiteFollowerIT {
   }
 
   private void write(String key, long sizeBytes, String etag) {
-    var version = new SiteVersion("null", sizeBytes, etag, Instant.EPOCH, Map.of(), false);
+    var version = new SiteVersion("null", sizeBytes, etag, Instant.EPOCH, Map.of(), false, null);
     primary.put(key, new SiteHistory(key, List.of(version), false));
     log.add(new DirtyKey(BUCKET, key, Instant.now()));
   }
@@ -311,7 +312,8 @@ class SiteFollowerIT {
     var buckets = new SiteBuckets(term, Duration.ZERO, false);
     var quota = new BucketQuota(null, null);
     for (var kind : List.of(BucketDocumentKind.CORS, BucketDocumentKind.ENCRYPTION)) {
-      var bucket = new SiteBucket("bad", 1, "critical", null, quota, null, Map.of(kind, "<x"));
+      var bucket =
+          new SiteBucket("bad", 1, "critical", null, quota, null, Map.of(kind, "<x"), null);
       assertThat(onLoop(() -> buckets.apply(bucket, false).map("").otherwise(Throwable::toString)))
           .containsIgnoringCase(kind.storedName())
           .contains("valid");
