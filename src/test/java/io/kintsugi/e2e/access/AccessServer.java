@@ -93,6 +93,10 @@ record AccessServer(String name, String s3Url, String restUrl, S3Key admin, Http
     return new AccessServer("MinIO", minio.url(), "", key, newClient().build());
   }
 
+  private boolean isMinio() {
+    return restUrl.isEmpty();
+  }
+
   private static HttpClient.Builder newClient() {
     return HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1);
   }
@@ -247,7 +251,7 @@ record AccessServer(String name, String s3Url, String restUrl, S3Key admin, Http
 
   /// Returns the versions that a site keeps out of its listings, but serves by their id.
   List<StoredVersion> listKept() throws Exception {
-    if (restUrl.isEmpty()) {
+    if (isMinio()) {
       return List.of();
     }
     return rest("GET", "replication/kept").getJsonArray("versions").stream()
@@ -269,8 +273,20 @@ record AccessServer(String name, String s3Url, String restUrl, S3Key admin, Http
         .method(method, body.isEmpty() ? BodyPublishers.noBody() : BodyPublishers.ofString(body));
   }
 
-  private Response send(HttpRequest.Builder request) throws Exception {
-    var response = http.send(request.build(), BodyHandlers.ofString());
+  /// MinIO closes the connection after it has answered a PUT with 412, and does not announce that.
+  /// Another request could take the connection from the pool first, so such a PUT gets its own.
+  private Response send(HttpRequest.Builder builder) throws Exception {
+    var request = builder.build();
+    if (isMinio() && request.headers().firstValue("If-None-Match").isPresent()) {
+      try (var own = newClient().build()) {
+        return send(own, request);
+      }
+    }
+    return send(http, request);
+  }
+
+  private static Response send(HttpClient client, HttpRequest request) throws Exception {
+    var response = client.send(request, BodyHandlers.ofString());
     return new Response(response.statusCode(), response.body());
   }
 
