@@ -9,6 +9,7 @@ import io.kintsugi.contract.model.bucket.BucketUsage;
 import io.kintsugi.contract.model.bucket.QuotaUsage;
 import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.TransactionConflictException;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
 import io.kintsugi.metadata.catalog.quota.ExtraEntryRecount;
 import io.kintsugi.metadata.catalog.quota.GarbageQuota;
@@ -104,8 +105,11 @@ public final class BucketUsageCounters {
         covered_bytes = c.covered_bytes + excluded.covered_bytes
       """;
 
+  /// Returns whether the bucket has a quota.
   private static final String ADD_ONE =
-      ADD.formatted("VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)");
+      ADD.formatted("VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)")
+          + "RETURNING EXISTS (SELECT FROM bucket WHERE bucket_id = $1 AND %s)"
+              .formatted(HAS_QUOTA);
 
   private static final String SUBTRACT_DELETED = ADD.formatted(SUM.formatted(DELETED));
 
@@ -212,12 +216,18 @@ public final class BucketUsageCounters {
         });
   }
 
-  /// Costs a third of [#APPLY], most of whose time is the set-up of its plan.
+  /// Avoids [#APPLY], whose plan takes long to set up. Has the transaction repeated if the bucket
+  /// has got a quota meanwhile.
   private Future<Void> applyWithoutQuota(SqlConnection tx, int bucketId) {
     var delta = deltas.getOrDefault(bucketId, BucketUsage.ZERO);
     var statements = new ArrayList<Future<?>>();
     if (!delta.equals(BucketUsage.ZERO)) {
-      statements.add(Database.run(tx, ADD_ONE, toColumns(bucketId, delta)));
+      statements.add(
+          Database.run(tx, ADD_ONE, toColumns(bucketId, delta))
+              .compose(rows ->
+                  rows.iterator().next().getBoolean(0)
+                      ? Future.failedFuture(new TransactionConflictException())
+                      : Future.succeededFuture()));
     }
     if (!deletedVersions.isEmpty()) {
       Object ids = deletedVersions.toArray(UUID[]::new);

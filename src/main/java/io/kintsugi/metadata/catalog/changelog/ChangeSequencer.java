@@ -209,7 +209,7 @@ public final class ChangeSequencer {
   }
 
   /// Saves the check of quotas if the transaction changes only this bucket, and has read that it
-  /// has none. A quota that is set meanwhile applies from the next transaction on.
+  /// has none. If one is set meanwhile, [#append] fails with a conflict.
   public void markWithoutQuota(int bucketId) {
     usage.markWithoutQuota(bucketId);
   }
