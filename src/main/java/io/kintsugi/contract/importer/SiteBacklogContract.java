@@ -5,6 +5,7 @@ import io.kintsugi.contract.importer.ImportContract.ImportIssue;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.core.bus.RpcMethod;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -201,6 +202,10 @@ public final class SiteBacklogContract {
   ///
   /// @param key empty for the access settings of the bucket
   public record KeptRestriction(String bucket, String key) {}
+
+  /// How long after a deletion the replica still follows its content to further names. A busy feed
+  /// could otherwise hold the deletion up for good.
+  public static final Duration MAX_RENAME_WAIT = Duration.ofHours(1);
 
   private SiteBacklogContract() {}
 }

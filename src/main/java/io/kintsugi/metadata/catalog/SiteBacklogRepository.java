@@ -65,8 +65,11 @@ final class SiteBacklogRepository {
 
   /// The content may have been renamed again, so its deletion waits for the new entries too.
   private static final String EXTEND_WAIT =
-      "UPDATE site_backlog SET due = greatest(due, now())"
-          + " WHERE lane = 'deleted' AND content = ANY($1::bigint[])";
+      """
+      UPDATE site_backlog SET due = greatest(due, now())
+       WHERE lane = 'deleted' AND content = ANY($1::bigint[]) AND since > now() - interval '%s'
+      """
+          .formatted(SiteBacklogContract.MAX_RENAME_WAIT);
 
   /// Otherwise a client that keeps writing the same content would hold its deletions up for good.
   private static final String LIMIT_WAIT =

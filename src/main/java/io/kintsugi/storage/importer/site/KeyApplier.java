@@ -3,6 +3,7 @@ package io.kintsugi.storage.importer.site;
 import io.kintsugi.common.throttle.TaskLimiter;
 import io.kintsugi.contract.importer.ImportContract.ImportIssue;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.kintsugi.contract.importer.SiteBacklogContract;
 import io.kintsugi.contract.importer.SiteBacklogContract.AbsenceRule;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogEntry;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogItem;
@@ -92,10 +93,14 @@ final class KeyApplier {
             .collect(Collectors.toSet());
     var settled = new ArrayList<>(batch.settled());
     var pending = new LinkedHashMap<>(batch.pending());
+    var oldest = replica.term.clock().instant().minus(SiteBacklogContract.MAX_RENAME_WAIT);
     for (var entry : batch.pending().keySet()) {
-      if (incomplete
-          || written.contains(entry.content())
-          || named.contains(entry.item().bucket() + "/" + entry.item().key())) {
+      var item = entry.item();
+      boolean concerned =
+          incomplete
+              || written.contains(entry.content())
+              || named.contains(item.bucket() + "/" + item.key());
+      if (concerned && item.since().isAfter(oldest)) {
         pending.remove(entry);
         settled.add(postpone(entry));
       }

@@ -511,6 +511,23 @@ class SiteFollowerIT {
   }
 
   @Test
+  void deletionStopsFollowingItsContentAfterAnHour() {
+    rename("a", "slow1");
+    awaitEntry("a", "deleted");
+    awaitEntry("slow1", "large");
+    catalog.sql("UPDATE site_backlog SET since = since - interval '61 minutes' WHERE key = 'a'");
+
+    rename("slow1", "slow2");
+    awaitEntry("slow2", "large");
+    change(() -> longPollsLag = true);
+    rename("slow2", "slow3");
+    finishEntry("slow1");
+
+    awaitStatus(_ -> catalog.sql("SELECT count(*) FROM site_backlog WHERE key = 'a'") == 0);
+    assertKeys("bcdefghijkl");
+  }
+
+  @Test
   void deletionWaitsForNoLaterWriteOfOtherContentOrOfContentThatIsHere() {
     catalog.sql("UPDATE version SET etag = 'same' WHERE key IN ('a', 'b')");
     var read = new ReadSiteHistories(BUCKET, List.of("a", "b"), "", null);
