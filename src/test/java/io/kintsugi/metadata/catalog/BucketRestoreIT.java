@@ -36,6 +36,7 @@ import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionContract.ExpirePage;
 import io.kintsugi.contract.retention.RetentionContract.SweepPhase;
 import io.kintsugi.contract.retention.RetentionRule;
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.SequentialFutures;
 import java.sql.SQLException;
 import java.time.Duration;
@@ -555,6 +556,23 @@ class BucketRestoreIT {
     assertThat(catalog.expectFailure(CatalogContract.COMMIT_OBJECT, overwrite).text())
         .contains("quota");
     assertThat(countMiscounted()).isZero();
+  }
+
+  @Test
+  void overwriteThatMakesAnOriginalCountAgainGetsTheQuotaError() {
+    create("soft-versioned-uncovered");
+    put("key");
+    var good = now();
+    setVersioning("Suspended");
+    delete("key");
+    run(to(good));
+    catalog.sql(
+        "UPDATE bucket SET quota_bytes = 100, soft_delete_seconds = NULL WHERE name = '%s'"
+            .formatted(bucket));
+
+    var overwrite = catalog.commitRequest(session, bucket, "key", WritePrecondition.NONE);
+    assertThat(catalog.expectFailure(CatalogContract.COMMIT_OBJECT, overwrite).code())
+        .isEqualTo(FailureCode.QUOTA_EXCEEDED);
   }
 
   /// A restore from the replica sends this request for a version that the primary still has.

@@ -5,6 +5,7 @@ import io.kintsugi.contract.catalog.CatalogContract.CheckQuota;
 import io.kintsugi.contract.catalog.CatalogContract.QuotaChecked;
 import io.kintsugi.contract.maintenance.GcContract;
 import io.kintsugi.contract.model.bucket.BucketUsage;
+import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -57,7 +58,8 @@ public final class QuotaCheckQuery {
   }
 
   /// Selects the null version of a key in the row of `bucket` that is in scope, unless an overwrite
-  /// frees nothing because the data stays retained.
+  /// frees nothing: because the data stays retained, or because it makes a [covered
+  /// version][CoveredVersions] count again.
   static String findNullVersion(String keyExpression) {
     return """
     SELECT version_id, size_bytes, marker, %1$s AS extra_entries FROM version v
@@ -69,8 +71,14 @@ public final class QuotaCheckQuery {
        AND bucket.soft_delete_seconds IS NULL AND NOT undoable
        AND coalesce(retained_references + coalesce(part_references, 0) = 0 OR live_references > 1,
          (SELECT retained_references + coalesce(part_references, 0) = 0 OR live_references > 1 FROM version WHERE version_id = v.data_id), true)
+       AND (v.data_id IS NULL OR NOT EXISTS (
+         SELECT FROM (SELECT * FROM version WHERE version_id = v.data_id
+                      UNION ALL (SELECT * FROM version WHERE bucket_id = v.bucket_id AND key = v.key
+                                    AND noncurrent ORDER BY seq DESC LIMIT 100) OFFSET 0) o
+          WHERE (o.key, coalesce(o.data_id, o.version_id)) = (v.key, v.data_id)
+            AND o.deleted_seq IS NULL AND o.attributes ->> '%3$s' = '1' OFFSET 0))
     """
-        .formatted(MetadataEntries.ofVersionRow("v"), keyExpression);
+        .formatted(MetadataEntries.ofVersionRow("v"), keyExpression, VersionAttributes.COVERED);
   }
 
   public Future<QuotaChecked> check(CheckQuota request) {
