@@ -115,6 +115,8 @@ class SiteFeedIT {
     catalog.createBucket("named");
     catalog.put(session, "named", "tagged");
     catalog.put(session, "named", "deleted");
+    // Without a journal, the site's row is still queued. A bucket's deletion would log it.
+    catalog.sql("DELETE FROM pending_row_change");
     var start = changes(null).next();
     catalog.put(session, "named", "ü\"\\u0000");
     catalog.put(session, "named", "ü\"\\u0000");

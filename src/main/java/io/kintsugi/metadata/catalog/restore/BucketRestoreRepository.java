@@ -336,7 +336,7 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
                 .compose(access ->
                     ShareTransaction.findUnreadable(
                             tx, access.keySet().stream().map(SqlIds::uuid).toList())
-                        .compose(lost -> apply(tx, restore, bucket, page.rows(), access, lost)))
+                        .compose(lost -> apply(tx, restore, page.rows(), access, lost)))
                 .compose(sums ->
                     advance(tx, restore, page.next() == null ? sequel : page.next(), sums)));
   }
@@ -403,7 +403,6 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
   private Future<RestoreTally> apply(
       SqlConnection tx,
       Restore restore,
-      Row bucket,
       List<Row> page,
       Map<String, RestoredAccess> accessById,
       Set<String> unreadable) {

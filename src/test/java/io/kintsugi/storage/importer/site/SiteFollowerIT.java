@@ -440,7 +440,7 @@ class SiteFollowerIT {
   @Test
   void holdProtectsKeysThatTheFeedNamesAndLetsThePeriodicComparisonGoOn() {
     lose("efgijk", CursorState.TOO_OLD);
-    awaitStatus(status -> !status.heldBuckets().isEmpty());
+    awaitStatus(status -> !status.heldBuckets().isEmpty() && !status.comparing());
     assertThat(onLoop(follower::patrol).bucket()).isEqualTo(BUCKET);
     assertThat(onLoop(follower::patrol)).isEqualTo(SiteComparison.Patrol.START);
 
