@@ -200,9 +200,12 @@ class SiteFollowerIT {
   }
 
   private Stream<String> etagsOf(String key) {
-    return Stream.ofNullable(primary.get(key))
-        .flatMap(history -> history.versions().stream())
-        .flatMap(version -> Stream.ofNullable(version.etag()));
+    var history = primary.get(key);
+    return history == null
+        ? Stream.empty()
+        : history.versions().stream()
+            .filter(version -> version.etag() != null)
+            .map(version -> Objects.requireNonNull(version.etag()));
   }
 
   /// Lists three keys at a time.
@@ -440,7 +443,8 @@ class SiteFollowerIT {
   @Test
   void holdProtectsKeysThatTheFeedNamesAndLetsThePeriodicComparisonGoOn() {
     lose("efgijk", CursorState.TOO_OLD);
-    awaitStatus(status -> !status.heldBuckets().isEmpty() && !status.comparing());
+    // A patrol does nothing until the comparison of all buckets has left the backlog.
+    awaitStatus(status -> !status.heldBuckets().isEmpty() && Objects.equals(status.backlog(), 1L));
     assertThat(onLoop(follower::patrol).bucket()).isEqualTo(BUCKET);
     assertThat(onLoop(follower::patrol)).isEqualTo(SiteComparison.Patrol.START);
 
@@ -469,8 +473,9 @@ class SiteFollowerIT {
   }
 
   private void awaitEntry(String key, String lane) {
-    var count = "SELECT count(*) FROM site_backlog WHERE key = '%s' AND lane = '%s'";
-    awaitStatus(_ -> catalog.sql(count.formatted(key, lane)) == 1);
+    var count =
+        "SELECT count(*) FROM site_backlog WHERE key = '%s' AND lane = '%s'".formatted(key, lane);
+    awaitStatus(_ -> catalog.sql(count) == 1);
   }
 
   /// Stands in for the end of a download that hangs.
