@@ -303,7 +303,7 @@ public final class BucketAccessRules {
     }
     var allowed =
         caller
-            .allows(request, tags)
+            .allows(request, tags, isTree)
             .or(isRestricted(request) ? Match.NO : policy.allows(request, tags));
     if (allowed == Match.YES) {
       return AccessDecision.ALLOWED_BY_POLICY;
@@ -327,7 +327,7 @@ public final class BucketAccessRules {
   private boolean isWithinReach(AccessRequest request) {
     var reach = request.principal().reach();
     return reach == null
-        || (reach.includes(request.bucket(), isTree)
+        || (request.principal().reaches(request.bucket(), isTree)
             && !(reach.following() && request.action() == S3Action.PUT_BUCKET_NOTIFICATION));
   }
 
@@ -335,7 +335,7 @@ public final class BucketAccessRules {
   public boolean mayAllowForSomeKey(AccessRequest request) {
     return AccessPolicy.allows(request.principal(), request.action().level(), request.bucket())
         || (!isRestricted(request) && policy.mayAllow(request.user(), request.action()))
-        || CallerRules.of(request.principal()).mayAllowUnder(request.withKey(""))
+        || CallerRules.of(request.principal()).mayAllowUnder(request.withKey(""), isTree)
         || decideByAcl(request, null).isAllowed();
   }
 
@@ -394,7 +394,7 @@ public final class BucketAccessRules {
 
   /// Returns whether an access policy of the caller allows the request, whatever its grants are.
   public static boolean isAllowedByAccessPolicy(AccessRequest request) {
-    return CallerRules.of(request.principal()).allows(request, Map.of()) == Match.YES;
+    return CallerRules.of(request.principal()).allows(request, Map.of(), false) == Match.YES;
   }
 
   /// Returns whether ListBuckets shows the bucket of a request for that action. Without the action,

@@ -78,8 +78,8 @@ public record CallerRules(List<BucketPolicy> attached, List<BucketPolicy> narrow
             });
   }
 
-  Match allows(AccessRequest request, @Nullable Map<String, String> tags) {
-    return canBeAllowed(request) ? any(attached, policy -> policy.allows(request, tags)) : Match.NO;
+  Match allows(AccessRequest request, @Nullable Map<String, String> tags, boolean inTree) {
+    return any(allowing(request, inTree), policy -> policy.allows(request, tags));
   }
 
   /// Returns whether an attached policy may allow the user to create a bucket under some name.
@@ -89,16 +89,20 @@ public record CallerRules(List<BucketPolicy> attached, List<BucketPolicy> narrow
         .anyMatch(allow -> allow.covers(user, S3Action.CREATE_BUCKET) && allow.mayMatchBucket());
   }
 
-  boolean mayAllowUnder(AccessRequest request) {
-    return canBeAllowed(request)
-        && attached.stream().anyMatch(policy -> policy.mayAllowUnder(request));
+  boolean mayAllowUnder(AccessRequest request, boolean inTree) {
+    return allowing(request, inTree).stream().anyMatch(policy -> policy.mayAllowUnder(request));
   }
 
-  /// Internal buckets, whose names start with a dot, need a grant.
-  private static boolean canBeAllowed(AccessRequest request) {
-    return !request.principal().unconfirmed()
-        && !request.bucket().startsWith(".")
-        && request.principal().reaches(request.bucket(), false);
+  /// Returns the policies whose Allow statements count in the request's bucket. Internal buckets,
+  /// whose names start with a dot, need a grant.
+  private List<BucketPolicy> allowing(AccessRequest request, boolean inTree) {
+    if (request.principal().unconfirmed() || request.bucket().startsWith(".")) {
+      return List.of();
+    }
+    var reach = request.principal().reach();
+    return reach == null || reach.includes(request.bucket(), inTree)
+        ? attached
+        : compile(ATTACHED_TENANT, reach.ownPolicies());
   }
 
   boolean mayDenyUnder(AccessRequest request) {

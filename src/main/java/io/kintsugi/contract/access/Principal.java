@@ -236,7 +236,7 @@ public record Principal(
   }
 
   public boolean reaches(String bucket, boolean isTree) {
-    return reach == null || reach.includes(bucket, isTree);
+    return reach == null || reach.includes(bucket, isTree) || !reach.ownPolicies().isEmpty();
   }
 
   public boolean hasExpiredAt(Instant now) {

@@ -51,7 +51,9 @@ record IdentityRepository(FeatureDatabase db, SiteReachResolver reach) {
            received_group AS (SELECT * FROM joined WHERE shared = 'received' AND NOT denies_only),
            received AS (SELECT unnest(policies) AS name FROM received_group
                         UNION SELECT name FROM attached JOIN identity_policy USING (name)
-                               WHERE shared = 'received')
+                               WHERE shared = 'received'),
+           own AS (SELECT unnest(policies) AS name FROM account
+                   UNION SELECT unnest(policies) FROM active WHERE shared IS DISTINCT FROM 'received')
       SELECT EXISTS (SELECT FROM account) AS found,
              (SELECT %s FROM account) AS spelling,
              (SELECT shared FROM account) AS shared,
@@ -59,6 +61,8 @@ record IdentityRepository(FeatureDatabase db, SiteReachResolver reach) {
              ARRAY(SELECT name FROM received ORDER BY name) AS received_names,
              ARRAY(SELECT document FROM received r LEFT JOIN identity_policy USING (name)
                     ORDER BY r.name) AS received_documents,
+             ARRAY(SELECT name FROM own o WHERE EXISTS (TABLE received) AND NOT EXISTS (
+                     SELECT FROM identity_policy WHERE name = o.name AND shared = 'received')) AS own_names,
              EXISTS (SELECT FROM account WHERE disabled) AS disabled,
              EXISTS (SELECT FROM named LEFT JOIN identity_group g USING (name)
                       WHERE g.disabled IS NULL) AS lacks_group,
@@ -123,11 +127,11 @@ record IdentityRepository(FeatureDatabase db, SiteReachResolver reach) {
 
   Future<UserRights> rightsOf(String user, List<String> furtherGroups, SharingState key) {
     if (user.equals(Principal.ADMIN_USER)) {
-      return reach.confine(UserRights.ADMINISTRATOR, SharingState.LOCAL, key);
+      return reach.confine(UserRights.ADMINISTRATOR, SharingState.LOCAL, key, List.of());
     }
     return db.query(SELECT_RIGHTS, user, IdentityTransaction.toArray(furtherGroups))
         .map(rows -> rows.iterator().next())
-        .compose(row -> reach.confine(toRights(row), toSharingState(row), key));
+        .compose(row -> reach.confine(toRights(row), toSharingState(row), key, toOwnPolicies(row)));
   }
 
   /// A user counts as received if a received group or policy allows them something. If those only
@@ -141,6 +145,21 @@ record IdentityRepository(FeatureDatabase db, SiteReachResolver reach) {
             .anyMatch(BucketPolicyParser::hasAllowStatement)
         ? SharingState.RECEIVED
         : SharingState.SENT;
+  }
+
+  /// Returns the policies with an Allow statement that this site has written and attached, for a
+  /// user of its own who also has received ones.
+  private static List<String> toOwnPolicies(Row row) {
+    var own = List.of(row.getArrayOfStrings("own_names"));
+    if (own.isEmpty() || SharingState.read(row) == SharingState.RECEIVED) {
+      return List.of();
+    }
+    var names = List.of(row.getArrayOfStrings("names"));
+    var documents = readDocuments(row, "names", "documents");
+    return own.stream()
+        .map(name -> documents.get(names.indexOf(name)))
+        .filter(BucketPolicyParser::hasAllowStatement)
+        .toList();
   }
 
   /// Fails with `failure`. Tells the audit log and the trace if the user or the key is disabled.

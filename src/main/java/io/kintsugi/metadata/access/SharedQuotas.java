@@ -38,6 +38,19 @@ record SharedQuotas(
         (user, old) -> old.afterSending(quotaOf(user, local.users())));
   }
 
+  /// Takes the present quotas of these users for the primary's, unless an agreement says otherwise.
+  Future<?> adopt(IdentityTransaction tx, List<String> users, UserQuotaList local) {
+    return agreements
+        .readQuotas(tx, users)
+        .compose(stored -> {
+          var adopted = new HashMap<String, QuotaAgreement>();
+          users.forEach(user -> adopted.put(user, QuotaAgreement.on(quotaOf(user, local.users()))));
+          adopted.keySet().removeAll(stored.keySet());
+          adopted.values().removeIf(QuotaAgreement.DEFAULT::equals);
+          return agreements.saveQuotas(tx, adopted);
+        });
+  }
+
   /// Sets the primary's quotas, and returns how many have changed.
   ///
   /// @param accepted the ids of the identities that this site takes from the primary

@@ -272,6 +272,8 @@ record SiteAccessHandler(
           return agreements()
               .read(tx, ids)
               .compose(agreed ->
+                  sharedQuotas().adopt(tx, listUpgraded(stored, agreed), quotas).map(agreed))
+              .compose(agreed ->
                   env.compute(() ->
                       SharedIdentityPlan.of(wanted, stored, agreed, issuer::isConfiguredKey)));
         })
@@ -284,6 +286,17 @@ record SiteAccessHandler(
               .compose(_ -> setSuspended(tx, false))
               .map(plan);
         });
+  }
+
+  /// Returns the users that 1.0.0-rc.3 has received. It always gave them the primary's quota.
+  private static List<String> listUpgraded(
+      Map<String, StoredIdentity> stored, Map<String, IdentityAgreement> agreed) {
+    return stored.values().stream()
+        .filter(each -> each.state() == SharingState.RECEIVED && each.identity().user() != null)
+        .map(each -> each.identity().id())
+        .filter(id -> agreed.getOrDefault(id, IdentityAgreement.UNKNOWN).rights().isEmpty())
+        .map(SharedIdentityPlan::nameOf)
+        .toList();
   }
 
   private Future<UserQuotaList> listQuotas() {

@@ -34,7 +34,11 @@ final class SiteReachResolver {
     env.bus().subscribe(AccessContract.CREDENTIALS_CHANGED, _ -> recent = null);
   }
 
-  Future<UserRights> confine(UserRights rights, SharingState user, SharingState key) {
+  /// Gives the rights their reach.
+  ///
+  /// @param ownPolicies see [SiteReach]; they do not count for a key that the primary knows
+  Future<UserRights> confine(
+      UserRights rights, SharingState user, SharingState key, List<String> ownPolicies) {
     boolean received = user == SharingState.RECEIVED || key == SharingState.RECEIVED;
     if (!received && key == SharingState.LOCAL) {
       return Future.succeededFuture(
@@ -49,7 +53,10 @@ final class SiteReachResolver {
     }
     return recent.map(site -> {
       if (received) {
-        return rights.withReach(site.declined() ? NOTHING : site.reach());
+        var reach = site.declined() ? NOTHING : site.reach();
+        boolean ownKey =
+            key == SharingState.LOCAL || (key == SharingState.SENT && !reach.following());
+        return rights.withReach(ownKey ? reach.withOwnPolicies(ownPolicies) : reach);
       }
       return rights.withReach(site.reach().following() ? site.reach() : SiteReach.UNCONFINED);
     });

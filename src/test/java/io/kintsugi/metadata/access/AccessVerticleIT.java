@@ -1947,7 +1947,7 @@ class AccessVerticleIT {
   }
 
   @Test
-  void receivedGroupAlwaysDeniesAndConfinesOnlyIfItAllows() throws SQLException {
+  void receivedGroupDeniesEverywhereButAllowsOnlyInReplicatedBuckets() throws SQLException {
     recordQuotas();
     becomeReplica();
     var deny = BuiltInPolicies.DENY_ALL;
@@ -1975,7 +1975,21 @@ class AccessVerticleIT {
     assertThat(intern.isReplicated()).isTrue();
     var staff = findPerson("local", "interns", "staff");
     assertThat(staff.policiesOrNone().attached()).contains(all);
-    assertThat(staff.reaches("own", false)).isFalse();
+    assertThat(findPerson("staff").reaches("own", false)).isFalse();
+    var both = findPerson("local", "staff");
+    var rules = BucketAccessRules.DEFAULT;
+    assertThat(isAllowed(rules, both, S3Action.PUT_OBJECT, "backups")).isTrue();
+    assertThat(isAllowed(rules, both, S3Action.GET_OBJECT, "own")).isTrue();
+    assertThat(isAllowed(rules, both, S3Action.PUT_OBJECT, "own")).isFalse();
+    assertThat(isAllowed(rules.forTree(), both, S3Action.GET_OBJECT, "tree")).isTrue();
+    assertThat(isAllowed(rules.forTree(), both, S3Action.PUT_OBJECT, "tree")).isFalse();
+    assertThat(isAllowed(rules, staff, S3Action.GET_OBJECT, "own")).isFalse();
+  }
+
+  private static boolean isAllowed(
+      BucketAccessRules rules, Principal caller, S3Action action, String bucket) {
+    var request = new AccessRequest(caller, action, bucket, "k", _ -> List.of());
+    return rules.decide(request, Map.of()).isAllowed();
   }
 
   private Principal findPerson(String... groups) {
@@ -2045,6 +2059,19 @@ class AccessVerticleIT {
     setQuota(user, 20L, null);
     exportSet();
     assertThat(receiveQuota(user, 50L, 100L)).containsExactly(50L, 100L);
+  }
+
+  @Test
+  void replicaFollowsAQuotaThatThePrimaryHasChangedDuringItsUpgrade() throws SQLException {
+    recordQuotas();
+    becomeReplica();
+    receiveQuota("ann", 5L, 1L);
+    // 1.0.0-rc.3 has stored no agreements.
+    query(database, "DELETE FROM access.shared_identity");
+
+    assertThat(receiveQuota("ann", 50L, 2L)).containsExactly(50L, 2L);
+    setQuota("ann", 10L, null);
+    assertThat(receiveQuota("ann", 60L, 3L)).containsExactly(10L, 3L);
   }
 
   @Test
