@@ -5,6 +5,7 @@ import io.kintsugi.contract.importer.ImportContract.ImportSource;
 import io.kintsugi.contract.importer.ImportContract.ImportState;
 import io.kintsugi.contract.importer.ImportContract.ImportStep;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.risk.AcceptedRisks;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
@@ -44,6 +45,8 @@ public final class CatalogImportContract {
       new RpcMethod<>(
           "catalog.call.import-delete-marker.v1", ImportDeleteMarker.class, ImportedMarker.class);
 
+  public static final RpcMethod<FindContent, FoundContent> FIND_CONTENT =
+      new RpcMethod<>("catalog.call.find-content.v1", FindContent.class, FoundContent.class);
   public static final RpcMethod<CheckCopies, CheckedCopies> CHECK_COPIES =
       new RpcMethod<>("catalog.call.check-copies.v1", CheckCopies.class, CheckedCopies.class);
 
@@ -222,6 +225,13 @@ public final class CatalogImportContract {
   /// @param customerKey whether it is encrypted with SSE-C
   public record VisibleVersion(
       String id, @Nullable String etag, String attributesDigest, boolean customerKey) {}
+
+  /// Looks for a live or retained version of a key that has this content. It ignores those with
+  /// SSE-C, and those that are known to be unreadable.
+  public record FindContent(String bucket, String key, long sizeBytes, String etag) {}
+
+  /// A version with its internal id. Both are null if there is none.
+  public record FoundContent(@Nullable String versionId, @Nullable ObjectInfo info) {}
 
   /// Asks which versions are live and have all their shards.
   ///

@@ -7,11 +7,13 @@ import static org.junit.jupiter.api.Assertions.assertAll;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.common.checksum.Digests;
+import io.kintsugi.e2e.support.NodeDatabase;
 import io.kintsugi.e2e.support.NodeLogs;
 import io.kintsugi.e2e.support.NodeS3Client;
 import io.kintsugi.e2e.support.RunningSite;
 import io.kintsugi.e2e.support.RunningSite.ListedVersion;
 import io.kintsugi.e2e.support.SoftDeleteAdmin;
+import io.kintsugi.metadata.catalog.BucketUsageAudit;
 import io.kintsugi.storage.driver.FaultyTcpProxy.FaultMode;
 import io.vertx.core.json.JsonObject;
 import java.nio.file.Files;
@@ -60,6 +62,7 @@ class ReplicaRestoreIT {
         this::restoreDeletedBucketWithoutATime,
         this::restoreBucketThatItsApplicationHasCreatedAgain,
         this::restoreBucketThatWasRestoredHereBefore,
+        this::restoreWhatIsStillHere,
         this::restoreFromAPausedReplica,
         this::restoreToATimeWhenAnObjectCouldNotBeCopied,
         this::changeAccessBeforeTheReplicaFollowsAgain,
@@ -185,6 +188,54 @@ class ReplicaRestoreIT {
 
     assertThat(a.store().get("twice", "report")).isEqualTo(GOOD);
     assertReplicaFollowsAgain();
+  }
+
+  private void restoreWhatIsStillHere() throws Exception {
+    createVersionedBucket("stacked");
+    a.store().createBucket("retaining");
+    a.runCommand("buckets set retaining --soft-delete 7d");
+    a.store().put("stacked", "overwritten", GOOD);
+    a.s3()
+        .putObject(
+            r ->
+                r.bucket("stacked")
+                    .key("hidden")
+                    .contentType("a/b")
+                    .tagging("shelf=3")
+                    .serverSideEncryption("AES256"),
+            RequestBody.fromBytes(GOOD));
+    a.store().put("retaining", "deleted", GOOD);
+    var to = awaitReplica();
+    a.store().put("stacked", "overwritten", JUNK);
+    a.s3().deleteObject(r -> r.bucket("stacked").key("hidden"));
+    a.s3().deleteObject(r -> r.bucket("retaining").key("deleted"));
+
+    assertThat(restore("stacked --to " + to)).contains("done: 2 restored");
+    assertThat(restore("retaining --to " + to)).contains("done: 1 restored");
+
+    assertThat(a.store().get("stacked", "hidden")).isEqualTo(GOOD);
+    assertThat(a.store().get("stacked", "overwritten")).isEqualTo(GOOD);
+    assertThat(a.store().get("retaining", "deleted")).isEqualTo(GOOD);
+    assertThat(a.s3().headObject(r -> r.bucket("stacked").key("hidden")).contentType())
+        .isEqualTo("a/b");
+    assertThat(a.s3().getObjectTagging(r -> r.bucket("stacked").key("hidden")).tagSet()).hasSize(1);
+    assertReplicaFollowsAgain();
+    for (var site : List.of(a, b)) {
+      assertThat(countedBytes(site, "stacked")).isEqualTo(2 * GOOD.length + JUNK.length);
+      assertThat(countedBytes(site, "retaining")).isEqualTo(GOOD.length);
+    }
+    for (var name : List.of("a", "b")) {
+      var database = new NodeDatabase(directory.resolve(name));
+      assertThat(database.query(BucketUsageAudit.MISMATCHES)).isEmpty();
+      assertThat(database.query(BucketUsageAudit.RETAINED_MISMATCHES)).isEmpty();
+    }
+  }
+
+  private static int countedBytes(RunningSite site, String bucket) throws Exception {
+    var usage = site.rest().get("/api/v1/buckets/" + bucket).path("usage");
+    return usage.path("bytes").asInt()
+        + usage.path("retained_bytes").asInt()
+        - usage.path("covered_bytes").asInt();
   }
 
   /// The primary still has versions that the replica has never seen.

@@ -516,6 +516,9 @@ class ReplicaBucketIT {
     assertThat(export("").buckets().getFirst())
         .matches(bucket -> bucket.versioning() == null && bucket.documents().isEmpty());
 
+    var gap =
+        "('photos', date '2027-01-02', timestamptz '2027-01-01 10:00Z', timestamptz '2027-01-02 11:00Z')";
+    catalog.sql("INSERT INTO site_gap VALUES " + gap);
     catalog.call(DELETE_REPLICA_BUCKET, new DeleteBucket(NAME));
     assertFenced(CREATE_BUCKET, new CreateBucket(NAME, null, null, null));
     assertThat(catalog.call(APPLY_SITE_BUCKET, locked).replaced()).isFalse();
@@ -530,6 +533,10 @@ class ReplicaBucketIT {
       assertThat(CatalogRebuildIT.dumpTables(rebuilt))
           .isEqualTo(CatalogRebuildIT.dumpTables(catalog));
       assertThat(rebuilt.sql("SELECT is_replica_bucket('photos')::int")).isOne();
+      assertThat(
+              rebuilt.sql(
+                  "SELECT count(*) FROM site_gap WHERE (bucket, day, since, until) = " + gap))
+          .isOne();
     }
 
     for (int i = 0; i < 5; i++) {

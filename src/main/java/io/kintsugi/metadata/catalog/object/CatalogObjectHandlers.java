@@ -54,6 +54,7 @@ public final class CatalogObjectHandlers {
     var imported = new ImportedVersionRepository(databases.general(), dispatcher.env());
     dispatcher.handle(CatalogImportContract.LIST_KEYS, CHECK_FENCE, imported::listKeys);
     dispatcher.handle(CatalogImportContract.GET_KEY_HISTORIES, CHECK_FENCE, imported::getHistories);
+    dispatcher.handle(CatalogImportContract.FIND_CONTENT, CHECK_FENCE, imported::findContent);
     dispatcher.handle(CatalogImportContract.CHECK_COPIES, CHECK_FENCE, imported::checkCopies);
     dispatcher.handle(
         CatalogImportContract.IMPORT_DELETE_MARKER, JOURNAL_SYNC, imported::addMarker);

@@ -178,6 +178,18 @@ public final class DeletePlan {
         .transition(unlessDeleted(state.head), unlessDeleted(state.noncurrentNull));
   }
 
+  /// Like [#transition(String)] for a version that may be imported. Throws if that cannot be added.
+  VersionTransition transition(String key, ObjectInfo info) {
+    var state = stateOf(key);
+    var head = unlessDeleted(state.head);
+    var noncurrentNull = unlessDeleted(state.noncurrentNull);
+    var refusal = ImportedVersionRules.check(bucket, info, head, noncurrentNull);
+    if (refusal != null) {
+      throw refusal;
+    }
+    return ImportedVersionRules.transition(bucket, info.attributes(), head, noncurrentNull);
+  }
+
   /// Makes a version current, as part of the change that the sequencer got last.
   void addHead(NewVersion version, @Nullable UUID dataId, VersionTransition transition) {
     var state = stateOf(version.key());

@@ -1,8 +1,11 @@
 package io.kintsugi.metadata.catalog.object;
 
+import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.importer.CatalogImportContract;
 import io.kintsugi.contract.importer.CatalogImportContract.CheckCopies;
 import io.kintsugi.contract.importer.CatalogImportContract.CheckedCopies;
+import io.kintsugi.contract.importer.CatalogImportContract.FindContent;
+import io.kintsugi.contract.importer.CatalogImportContract.FoundContent;
 import io.kintsugi.contract.importer.CatalogImportContract.GetKeyHistories;
 import io.kintsugi.contract.importer.CatalogImportContract.ImportDeleteMarker;
 import io.kintsugi.contract.importer.CatalogImportContract.ImportedMarker;
@@ -87,12 +90,56 @@ final class ImportedVersionRepository {
        WHERE b.name = $1 AND v.bucket_id = b.bucket_id AND v.deleted_seq IS NULL
       """;
 
+  /// The ETag of an encrypted version can be compared only here, so this selects by size. It looks
+  /// at the key's latest 1,000 old and 1,000 retained versions.
+  private static final String FIND_BY_SIZE =
+      """
+      SELECT v.version_id, v.etag FROM bucket b, LATERAL (
+        SELECT version_id FROM object WHERE bucket_id = b.bucket_id AND key = $2
+        UNION ALL (SELECT version_id FROM version WHERE bucket_id = b.bucket_id AND key = $2
+                      AND noncurrent ORDER BY seq DESC LIMIT 1000)
+        UNION ALL (SELECT version_id FROM retained_version WHERE bucket_id = b.bucket_id AND key = $2
+                    ORDER BY seq DESC LIMIT 1000)) ids,
+        LATERAL (SELECT * FROM version WHERE version_id = ids.version_id OFFSET 0) v
+       WHERE b.name = $1 AND v.size_bytes = $3 AND NOT v.marker
+         AND (v.headers ->> '%s' ^@ '%s') IS NOT TRUE
+      """
+          .formatted(EncryptionMetadata.KEY_HEADER, EncryptionMetadata.SSE_C_PREFIX);
+
+  private static final String FIND_READABLE =
+      "SELECT %s FROM unnest($1::uuid[]) u (id), LATERAL (SELECT * FROM version WHERE version_id = u.id OFFSET 0) v WHERE NOT %s LIMIT 1"
+          .formatted(ObjectRowMapper.COLUMNS_WITHOUT_PARTS, ShareTransaction.IS_UNREADABLE);
+
   private final Database db;
   private final RuntimeEnvironment env;
 
   ImportedVersionRepository(Database db, RuntimeEnvironment env) {
     this.db = db;
     this.env = env;
+  }
+
+  Future<FoundContent> findContent(FindContent request) {
+    var none = new FoundContent(null, null);
+    return db.query(FIND_BY_SIZE, request.bucket(), request.key(), request.sizeBytes())
+        .map(rows ->
+            rows.stream()
+                .filter(row -> DigestColumns.reveal(row.getString("etag")).equals(request.etag()))
+                .map(row -> row.getUUID("version_id"))
+                .toArray(UUID[]::new))
+        .compose(ids ->
+            ids.length == 0
+                ? Future.succeededFuture(none)
+                : db.query(FIND_READABLE, (Object) ids)
+                    .map(rows ->
+                        rows.stream()
+                            .findFirst()
+                            .map(ImportedVersionRepository::toContent)
+                            .orElse(none)));
+  }
+
+  private static FoundContent toContent(Row row) {
+    return new FoundContent(
+        SqlIds.hex(row.getUUID("version_id")), ObjectRowMapper.toObjectInfo(row));
   }
 
   Future<KeyPage> listKeys(ListKeys request) {

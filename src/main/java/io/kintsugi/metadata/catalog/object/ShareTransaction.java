@@ -271,13 +271,10 @@ public final class ShareTransaction {
       return only(obstacle);
     }
     var source = requireNonNull(sources.get(version.sourceId()));
+    var offered = toInfo(bucket, key, source, copy == null ? null : copy.info());
+    var transition = plan.transition(key, offered);
     // A restore ignores the default retention, with which an attacker could lock the data for good.
-    var info =
-        copy == null
-            ? toInfo(bucket, key, source, null)
-            : ObjectLockDecision.withDefaultRetention(
-                bucket, toInfo(bucket, key, source, copy.info()));
-    var transition = plan.transition(key);
+    var info = copy == null ? offered : ImportedVersionRules.toStored(bucket, offered);
     boolean nullVersion = transition.nullVersion();
     var id = copy == null ? plan.newVersionId() : SqlIds.uuid(copy.versionId());
     var dataId = source.getUUID("owner_id");

@@ -37,6 +37,12 @@ public abstract class CopyContext {
   /// Returns false if the changes are only counted.
   public abstract boolean writes();
 
+  /// Returns whether a version uses the data of an earlier one of its key, if that has its content.
+  /// Such a copy is committed as a restore, which no quota limits.
+  protected boolean restoresLocalContent() {
+    return false;
+  }
+
   /// Returns the method with which this source's copies are deleted.
   protected abstract RpcMethod<DeleteObjects, DeleteResult> deleteMethod();
 

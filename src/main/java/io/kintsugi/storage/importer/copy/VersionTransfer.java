@@ -11,7 +11,12 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.CompleteUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
+import io.kintsugi.contract.catalog.CatalogRetainedContract;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ClientCopy;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
 import io.kintsugi.contract.importer.CatalogImportContract;
+import io.kintsugi.contract.importer.CatalogImportContract.FindContent;
 import io.kintsugi.contract.importer.CatalogImportContract.ImportDeleteMarker;
 import io.kintsugi.contract.importer.CatalogImportContract.ImportedMarker;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
@@ -24,6 +29,7 @@ import io.kintsugi.contract.model.object.EncryptionRequest;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.StoredHeaders;
+import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.object.ObjectContract.CreateDataKey;
@@ -33,6 +39,7 @@ import io.kintsugi.contract.object.ObjectContract.PutPart;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.core.format.WriteId;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.storage.importer.source.ImportFailures;
 import io.kintsugi.storage.importer.source.SourceBucket;
@@ -45,6 +52,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.stream.IntStream;
@@ -98,6 +106,50 @@ public final class VersionTransfer {
               new ImportDeleteMarker(bucket.name(), version.key(), identity))
           .map(ImportedMarker::versionId);
     }
+    return context.restoresLocalContent()
+        ? shareLocalContent(identity)
+            .compose(id -> id.map(Future::succeededFuture).orElseGet(() -> copyData(identity)))
+        : copyData(identity);
+  }
+
+  /// Returns the id of the copy, unless the key has no suitable version.
+  private Future<Optional<String>> shareLocalContent(Map<String, String> identity) {
+    var search =
+        new FindContent(
+            bucket.name(), version.key(), version.sizeBytes(), requireNonNull(version.etag()));
+    return context
+        .request(CatalogImportContract.FIND_CONTENT, search)
+        .compose(found -> {
+          var id = found.versionId();
+          var info = found.info();
+          return id == null || info == null
+              ? Future.succeededFuture(Optional.empty())
+              : describe().compose(metadata -> share(id, info, metadata, identity));
+        });
+  }
+
+  /// The data stays in its storage class.
+  private Future<Optional<String>> share(
+      String sourceId, ObjectInfo local, SourceMetadata metadata, Map<String, String> identity) {
+    if (encryption(metadata) != null && !EncryptionMetadata.isEncrypted(local.headers())) {
+      return Future.succeededFuture(Optional.empty());
+    }
+    var attributes = attributes(identity, metadata, true);
+    attributes.remove(VersionAttributes.STORAGE_CLASS);
+    var random = context.env().random();
+    var id = new WriteId(random.nextLong(), random.nextLong()).toString();
+    var copy = new ClientCopy(id, metadata.forDataOf(local, attributes), WritePrecondition.NONE);
+    var shared =
+        new SharedVersion(
+            version.key(), sourceId, identity.get(ImportAttributes.PREDECESSOR), copy);
+    return context
+        .request(
+            CatalogRetainedContract.SHARE_VERSIONS,
+            new ShareVersions(bucket.name(), List.of(shared), /* restore= */ true))
+        .map(done -> Optional.ofNullable(done.results().getFirst().committed()).map(_ -> id));
+  }
+
+  private Future<String> copyData(Map<String, String> identity) {
     return (version.parts() > 0 ? copyInParts(identity) : copyWhole(identity))
         .recover(cause -> {
           var failure = KintsugiException.from(cause);

@@ -306,6 +306,11 @@ final class RestoreCopy extends CopyContext implements RemovalRules {
   }
 
   @Override
+  protected boolean restoresLocalContent() {
+    return true;
+  }
+
+  @Override
   protected RpcMethod<DeleteObjects, DeleteResult> deleteMethod() {
     return CatalogContract.DELETE_OBJECTS;
   }

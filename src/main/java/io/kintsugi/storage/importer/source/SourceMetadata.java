@@ -87,6 +87,21 @@ public record SourceMetadata(
         : version.hasMd5Etag() && (encryption.isEmpty() || encryption.equals("AES256"));
   }
 
+  /// Returns this metadata for the data of another version, with its checksum and encryption.
+  public ObjectInfo forDataOf(ObjectInfo other, Map<String, String> newAttributes) {
+    var all = new HashMap<>(other.headers());
+    STORED_HEADERS.forEach(all::remove);
+    all.putAll(headers);
+    return new ObjectInfo(
+        other.sizeBytes(),
+        other.etag(),
+        contentType,
+        all,
+        metadata,
+        other.created(),
+        newAttributes);
+  }
+
   /// Returns whether a copy has this content type, these headers and this user metadata.
   public boolean describes(ObjectInfo copy) {
     return (Objects.equals(contentType, copy.contentType())
