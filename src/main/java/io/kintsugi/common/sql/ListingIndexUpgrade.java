@@ -12,7 +12,7 @@ public final class ListingIndexUpgrade {
   public static final String IS_DUE =
       "(to_regclass('object_listed') IS NOT NULL OR to_regclass('version_time') IS NULL"
           + " OR to_regclass('version_data') IS NULL OR to_regclass('segment_class') IS NULL"
-          + " OR to_regclass('segment_class_age') IS NULL)";
+          + " OR to_regclass('segment_class_age') IS NULL OR to_regclass('version_former_name') IS NULL)";
 
   private static final Logger LOG = LoggerFactory.getLogger(ListingIndexUpgrade.class);
   private static final int TIMEOUT_SECONDS = 86_400;
@@ -64,6 +64,14 @@ public final class ListingIndexUpgrade {
             "CREATE INDEX CONCURRENTLY segment_class_age_new ON segment (storage_class, created, write_id)"
                 + " WHERE live AND storage_class <> 'STANDARD'");
         statement.execute("ALTER INDEX segment_class_age_new RENAME TO segment_class_age");
+      }
+      if (statement.executeQuery(lock + "to_regclass('version_former_name') IS NULL").next()) {
+        statement.execute("DROP INDEX CONCURRENTLY IF EXISTS version_former_name_new");
+        statement.execute(
+            "CREATE INDEX CONCURRENTLY version_former_name_new ON version (bucket_id, key, created)"
+                + " WHERE (data_id IS NOT NULL OR live_references IS NOT NULL)"
+                + " AND (deleted_seq IS NOT NULL OR noncurrent)");
+        statement.execute("ALTER INDEX version_former_name_new RENAME TO version_former_name");
       }
     } catch (SQLException e) {
       LOG.warn("Listing index not replaced, the next start tries again error={}", e.getMessage());

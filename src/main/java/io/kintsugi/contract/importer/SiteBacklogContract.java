@@ -1,11 +1,9 @@
 package io.kintsugi.contract.importer;
 
-import io.kintsugi.contract.importer.CatalogImportContract.KeyPage;
 import io.kintsugi.contract.importer.ImportContract.ImportIssue;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.core.bus.RpcMethod;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -17,9 +15,8 @@ public final class SiteBacklogContract {
   public static final RpcMethod<ResetBacklog, EmptyResponse> RESET_BACKLOG =
       new RpcMethod<>("catalog.call.reset-backlog.v1", ResetBacklog.class, EmptyResponse.class);
 
-  /// Returns the added keys whose entries have a rule other than [AbsenceRule#SPARE].
-  public static final RpcMethod<AddBacklog, KeyPage> ADD_BACKLOG =
-      new RpcMethod<>("catalog.call.add-backlog.v1", AddBacklog.class, KeyPage.class);
+  public static final RpcMethod<AddBacklog, AddedKeys> ADD_BACKLOG =
+      new RpcMethod<>("catalog.call.add-backlog.v1", AddBacklog.class, AddedKeys.class);
 
   public static final RpcMethod<TakeBacklog, BacklogEntries> TAKE_BACKLOG =
       new RpcMethod<>("catalog.call.take-backlog.v1", TakeBacklog.class, BacklogEntries.class);
@@ -44,8 +41,7 @@ public final class SiteBacklogContract {
     /// Such a key, once it has turned out to need a long transfer.
     LARGE,
     /// Such a key, if it has only been deleted. It waits for the copies that were due when it got
-    /// here, since one of them may be its new name. Each [AddBacklog] that names its content starts
-    /// that wait again.
+    /// here, since one of them may be its new name.
     DELETED,
     /// A key that a comparison has found, or that keeps failing.
     FOUND,
@@ -83,28 +79,14 @@ public final class SiteBacklogContract {
         BacklogLane lane, String bucket, Instant since, AbsenceRule absence) {
       return new BacklogItem(lane, bucket, "", since, absence, null);
     }
+
+    public static BacklogItem found(String bucket, String key, Instant since, AbsenceRule absence) {
+      return new BacklogItem(BacklogLane.FOUND, bucket, key, since, absence, null);
+    }
   }
 
-  /// An item in the backlog.
-  ///
-  /// @param content identifies the ETag that a deletion removes, until a key with that ETag is
-  ///   copied. In the outcome of work that is done, it identifies the key's current ETag.
   public record BacklogEntry(
-      long id,
-      long revision,
-      BacklogItem item,
-      int attempts,
-      @Nullable ImportIssue issue,
-      @Nullable Long content) {
-    public BacklogEntry(
-        long id, long revision, BacklogItem item, int attempts, @Nullable ImportIssue issue) {
-      this(id, revision, item, attempts, issue, null);
-    }
-
-    public BacklogEntry withContent(@Nullable Long value) {
-      return new BacklogEntry(id, revision, item, attempts, issue, value);
-    }
-  }
+      long id, long revision, BacklogItem item, int attempts, @Nullable ImportIssue issue) {}
 
   /// Empties the backlog and sets the position.
   public record ResetBacklog(String position, long epoch) {}
@@ -114,23 +96,31 @@ public final class SiteBacklogContract {
   /// @param paused the buckets whose new entries wait for [TakeBacklog#retry]
   /// @param expected the stored position, or the request fails with UNAVAILABLE
   /// @param position is stored in the same transaction, unless it is null
-  /// @param written the [BacklogEntry#content] of the versions that the items' keys have got
   public record AddBacklog(
       List<BacklogItem> items,
       List<String> paused,
       @Nullable String expected,
       @Nullable String position,
-      long epoch,
-      @Nullable List<Long> written) {
+      long epoch) {
     public AddBacklog {
       items = List.copyOf(items);
       paused = List.copyOf(paused);
-      written = written == null ? null : List.copyOf(written);
     }
 
     /// Adds items that are not from the feed.
     public static AddBacklog of(List<BacklogItem> items, List<String> paused, long epoch) {
-      return new AddBacklog(items, paused, null, null, epoch, null);
+      return new AddBacklog(items, paused, null, null, epoch);
+    }
+  }
+
+  /// The state of the entries that an [AddBacklog] has named.
+  ///
+  /// @param decided the keys with a rule other than [AbsenceRule#SPARE]
+  /// @param failing the keys that keep failing, and are reported
+  public record AddedKeys(List<String> decided, List<String> failing) {
+    public AddedKeys {
+      decided = List.copyOf(decided);
+      failing = List.copyOf(failing);
     }
   }
 
@@ -202,10 +192,6 @@ public final class SiteBacklogContract {
   ///
   /// @param key empty for the access settings of the bucket
   public record KeptRestriction(String bucket, String key) {}
-
-  /// How long after a deletion the replica still follows its content to further names. A busy feed
-  /// could otherwise hold the deletion up for good.
-  public static final Duration MAX_RENAME_WAIT = Duration.ofHours(1);
 
   private SiteBacklogContract() {}
 }

@@ -138,8 +138,8 @@ public final class SiteFeedContract {
   /// @param identities whether users, keys, policies, user quotas or the role may have changed
   /// @param upTo every write that was acknowledged before this time is at or before `next`
   /// @param behind the number of log entries after `next`
-  /// @param etags those of the live versions that the page's changes have written; null if the
-  ///   primary's release does not send them
+  /// @param transitioned the keys whose data has got another storage class; null from 1.0.0-rc.3.
+  ///   They are apart because one change names many, and that release refuses so many `keys`.
   public record SiteChanges(
       CursorState state,
       List<DirtyKey> keys,
@@ -148,11 +148,11 @@ public final class SiteFeedContract {
       FeedCursor next,
       Instant upTo,
       long behind,
-      @Nullable List<String> etags) {
+      @Nullable List<DirtyKey> transitioned) {
     public SiteChanges {
       keys = List.copyOf(keys);
       buckets = List.copyOf(buckets);
-      etags = etags == null ? null : List.copyOf(etags);
+      transitioned = transitioned == null ? null : List.copyOf(transitioned);
     }
 
     public SiteChanges(
@@ -168,7 +168,7 @@ public final class SiteFeedContract {
 
     public SiteChanges noLaterThan(Instant now) {
       var time = upTo.isAfter(now) ? now : upTo;
-      return new SiteChanges(state, keys, buckets, identities, next, time, behind, etags);
+      return new SiteChanges(state, keys, buckets, identities, next, time, behind, transitioned);
     }
   }
 
@@ -184,10 +184,21 @@ public final class SiteFeedContract {
   /// replica does not mistake a lost version for a deleted one before `changes` reports that.
   ///
   /// @param keys distinct; empty to list the keys after `after`, in UTF-8 order
+  /// @param outgoing for each key, the time of a version whose [SiteHistory#newName] is wanted
   public record ReadSiteHistories(
-      String bucket, List<String> keys, String after, @Nullable FeedCursor cursor) {
+      String bucket,
+      List<String> keys,
+      String after,
+      @Nullable FeedCursor cursor,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable List<Instant> outgoing) {
     public ReadSiteHistories {
       keys = List.copyOf(keys);
+      outgoing = outgoing == null ? null : List.copyOf(outgoing);
+    }
+
+    public ReadSiteHistories(
+        String bucket, List<String> keys, String after, @Nullable FeedCursor cursor) {
+      this(bucket, keys, after, cursor, null);
     }
   }
 
@@ -215,9 +226,23 @@ public final class SiteFeedContract {
   /// All live versions of a key, oldest first.
   ///
   /// @param tooLong true if they exceed the limits; `versions` is then empty
-  public record SiteHistory(String key, List<SiteVersion> versions, boolean tooLong) {
+  /// @param newName a key whose current version has the data of the key's
+  ///   [ReadSiteHistories#outgoing] version; null if there is none, and from 1.0.0-rc.3
+  public record SiteHistory(
+      String key,
+      List<SiteVersion> versions,
+      boolean tooLong,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String newName) {
     public SiteHistory {
       versions = List.copyOf(versions);
+    }
+
+    public SiteHistory(String key, List<SiteVersion> versions, boolean tooLong) {
+      this(key, versions, tooLong, null);
+    }
+
+    public SiteHistory withNewName(@Nullable String name) {
+      return new SiteHistory(key, versions, tooLong, name);
     }
   }
 

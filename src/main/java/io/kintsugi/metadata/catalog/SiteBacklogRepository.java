@@ -2,13 +2,13 @@ package io.kintsugi.metadata.catalog;
 
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
 
-import io.kintsugi.contract.importer.CatalogImportContract.KeyPage;
 import io.kintsugi.contract.importer.ImportContract;
 import io.kintsugi.contract.importer.ImportContract.ImportIssue;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.SiteBacklogContract;
 import io.kintsugi.contract.importer.SiteBacklogContract.AbsenceRule;
 import io.kintsugi.contract.importer.SiteBacklogContract.AddBacklog;
+import io.kintsugi.contract.importer.SiteBacklogContract.AddedKeys;
 import io.kintsugi.contract.importer.SiteBacklogContract.AdmitDeletions;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogEntries;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogEntry;
@@ -35,24 +35,23 @@ import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.time.ZoneOffset;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
-import org.jspecify.annotations.Nullable;
 
 /// Stores a replica's position and backlog.
 final class SiteBacklogRepository {
   private static final List<AbsenceRule> RULES = List.of(AbsenceRule.values());
 
-  /// Finding a key again does not end the delay after its last failure.
+  /// Finding a key again does not end the delay after its last failure. A key that is named for two
+  /// lanes gets `changed`, which sorts before `found`.
   private static final String ADD =
       """
       INSERT INTO site_backlog AS b (lane, bucket, key, since, absence, scan, due)
-      SELECT lane, bucket, key, min(since::timestamptz), max(absence), max(scan),
+      SELECT min(lane), bucket, key, min(since::timestamptz), max(absence), max(scan),
              CASE WHEN bucket = ANY($2::text[]) THEN 'infinity' ELSE now() END
         FROM json_to_recordset($1::text::json)
           AS i(lane text, bucket text, key text, since text, absence int, scan text)
-       GROUP BY lane, bucket, key
+       GROUP BY bucket, key, lane = 'comparison'
       ON CONFLICT (bucket, key, (lane = 'comparison')) DO UPDATE
          SET revision = b.revision + 1, since = least(b.since, excluded.since),
              absence = greatest(b.absence, excluded.absence), scan = excluded.scan,
@@ -60,20 +59,8 @@ final class SiteBacklogRepository {
                          ELSE excluded.lane END,
              due = CASE WHEN excluded.lane = 'found' AND excluded.absence <= b.absence THEN b.due
                         ELSE least(b.due, excluded.due) END
-      RETURNING key, absence
+      RETURNING key, absence > 0 AS decided, attempts >= 4 AND issue IS NOT NULL AS failing
       """;
-
-  /// The content may have been renamed again, so its deletion waits for the new entries too.
-  private static final String EXTEND_WAIT =
-      """
-      UPDATE site_backlog SET due = greatest(due, now())
-       WHERE lane = 'deleted' AND content = ANY($1::bigint[]) AND since > now() - interval '%s'
-      """
-          .formatted(SiteBacklogContract.MAX_RENAME_WAIT);
-
-  /// Otherwise a client that keeps writing the same content would hold its deletions up for good.
-  private static final String LIMIT_WAIT =
-      "UPDATE site_backlog SET content = NULL WHERE lane = 'deleted' AND content = ANY($1::bigint[])";
 
   /// Records a gap when a key that kept failing, or had SSE-C, is through. Returns a row for each
   /// gap that is new.
@@ -81,8 +68,7 @@ final class SiteBacklogRepository {
       """
       WITH o AS (
         SELECT * FROM json_to_recordset($1::text::json) AS o(id bigint, revision bigint, lane text,
-          since timestamptz, scan text, attempts int, issue text, delay bigint,
-          content bigint)),
+          since timestamptz, scan text, attempts int, issue text, delay bigint)),
       done AS (
         DELETE FROM site_backlog b USING o
          WHERE b.id = o.id AND b.revision = o.revision AND o.delay IS NULL RETURNING b.id),
@@ -100,7 +86,6 @@ final class SiteBacklogRepository {
                            ELSE o.lane END,
                since = o.since, attempts = o.attempts, issue = o.issue,
                scan = CASE WHEN b.revision = o.revision THEN o.scan ELSE b.scan END,
-               content = CASE WHEN b.lane = 'deleted' THEN b.content ELSE o.content END,
                due = now() + CASE WHEN b.revision = o.revision THEN o.delay ELSE 0 END * interval '1ms'
           FROM o WHERE b.id = o.id AND b.id NOT IN (SELECT id FROM done))
       SELECT FROM gaps WHERE fresh
@@ -222,7 +207,7 @@ final class SiteBacklogRepository {
         .map(new EmptyResponse());
   }
 
-  private Future<KeyPage> add(AddBacklog request) {
+  private Future<AddedKeys> add(AddBacklog request) {
     var items = new JsonArray(request.items().stream().map(SiteBacklogRepository::toJson).toList());
     var move = "UPDATE site_position SET position = $2 WHERE position IN ($1, $2)";
     return write(
@@ -234,39 +219,29 @@ final class SiteBacklogRepository {
                         throw KintsugiException.unavailable(
                             "The replica's stored position has changed");
                       }
-                      return updateDeletions(tx, EXTEND_WAIT, request.written());
-                    })
-                    .compose(_ ->
-                        Database.run(
-                            tx, ADD, items.encode(), request.paused().toArray(String[]::new))))
-        .map(rows -> rows.stream().filter(row -> row.getInteger("absence") > 0))
-        .map(rows -> new KeyPage(rows.map(row -> row.getString("key")).toList()));
+                      return Database.run(
+                          tx, ADD, items.encode(), request.paused().toArray(String[]::new));
+                    }))
+        .map(rows -> new AddedKeys(keysWith("decided", rows), keysWith("failing", rows)));
   }
 
-  private static Future<Void> updateDeletions(
-      SqlConnection tx, String sql, @Nullable List<Long> contents) {
-    if (contents == null || contents.isEmpty()) {
-      return Future.succeededFuture();
-    }
-    Database.useCustomPlans(tx);
-    return Database.run(tx, sql, (Object) contents.toArray(Long[]::new)).mapEmpty();
+  private static List<String> keysWith(String flag, RowSet<Row> rows) {
+    return rows.stream()
+        .filter(row -> row.getBoolean(flag))
+        .map(row -> row.getString("key"))
+        .toList();
   }
 
   private Future<BacklogEntries> take(TakeBacklog request) {
     var outcomes = new JsonArray();
-    var copied = new ArrayList<Long>();
     for (var outcome : request.outcomes()) {
       var entry = outcome.entry();
-      if (outcome.delayMillis() == null && entry.content() != null) {
-        copied.add(entry.content());
-      }
       outcomes.add(
           toJson(entry.item())
               .put("id", entry.id())
               .put("revision", entry.revision())
               .put("attempts", entry.attempts())
               .put("issue", entry.issue() == null ? null : JsonCodec.encodeToString(entry.issue()))
-              .put("content", entry.content())
               .put("delay", outcome.delayMillis()));
     }
     var limits = new JsonObject();
@@ -289,7 +264,6 @@ final class SiteBacklogRepository {
               return Database.run(tx, FINISH, outcomes.encode())
                   .compose(gaps ->
                       gaps.size() == 0 ? Future.succeededFuture() : Database.run(tx, TRIM_GAPS))
-                  .compose(_ -> updateDeletions(tx, LIMIT_WAIT, copied))
                   .compose(_ -> Database.run(tx, END_REJOIN, rejoining))
                   .compose(_ -> Database.run(tx, RETRY, request.retry(), paused))
                   .compose(_ -> Database.run(tx, TAKE, limits.encode(), busy, paused));
@@ -357,8 +331,7 @@ final class SiteBacklogRepository {
             RULES.get(row.getInteger("rule")),
             row.getString("scan")),
         row.getInteger("attempts"),
-        issue == null ? null : JsonCodec.decode(issue, ImportIssue.class),
-        row.getLong("content"));
+        issue == null ? null : JsonCodec.decode(issue, ImportIssue.class));
   }
 
   private <T> Future<T> write(long epoch, Function<SqlConnection, Future<T>> statements) {

@@ -217,7 +217,7 @@ class LargeObjectCostIT {
         """
         INSERT INTO object SELECT bucket_id, md5(n::text), gen_random_uuid(), 0, md5(''), now()
           FROM bucket, generate_series(1, 5000) n WHERE name = 'listed';
-        DROP INDEX object_listing, version_time, version_data;
+        DROP INDEX object_listing, version_time, version_data, version_former_name;
         CREATE INDEX object_listed ON object (bucket_id, key) WHERE NOT marker
         """);
     CatalogFixture.onSameDatabase(catalog).close();

@@ -10,12 +10,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
+import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.catalog.CatalogGcContract;
+import io.kintsugi.contract.catalog.CatalogGcContract.RetireSegments;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.TruncateChanges;
+import io.kintsugi.contract.catalog.CatalogLeaseContract;
+import io.kintsugi.contract.catalog.CatalogRetainedContract;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ClientCopy;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
 import io.kintsugi.contract.importer.SiteFeedContract.CursorState;
 import io.kintsugi.contract.importer.SiteFeedContract.DirtyBucket;
 import io.kintsugi.contract.importer.SiteFeedContract.DirtyKey;
@@ -136,9 +145,6 @@ class SiteFeedIT {
     assertThat(page.buckets())
         .extracting(DirtyBucket::bucket, DirtyBucket::deleted)
         .containsExactly(tuple("again", true), tuple("old", false));
-    var live = histories("named", "", "ü\"\\u0000").histories().getFirst().versions();
-    assertThat(page.etags()).containsExactly(live.getFirst().etag());
-    assertThat(changes(start, "again").etags()).isEmpty();
     assertThat(page.identities()).isFalse();
     assertThat(page.next()).isEqualTo(changes(null).next());
     assertThat(changes(start, "again").keys()).isEmpty();
@@ -146,6 +152,54 @@ class SiteFeedIT {
 
     log(1, ChangeKind.ROW_CHANGED, new RowChanged("access.credential", "{}", null));
     assertThat(changes(page.next()).identities()).isTrue();
+  }
+
+  private static Instant timeOf(String key) {
+    return histories("renamed", "", key).histories().getFirst().versions().getLast().modified();
+  }
+
+  private static void copy(String from, String to) {
+    var source = catalog.call(CatalogContract.FIND_OBJECT, new FindObject("renamed", from, null));
+    var copy = new ClientCopy(catalog.nextId(session), source.info(), WritePrecondition.NONE, from);
+    var version = new SharedVersion(to, source.versionId(), null, copy);
+    catalog.call(
+        CatalogRetainedContract.SHARE_VERSIONS,
+        new ShareVersions("renamed", List.of(version), false));
+  }
+
+  private static void purgeTombstones() {
+    var lease = new CatalogLeaseContract.AcquireLease(CatalogLeaseContract.GC_LEASE, "test");
+    long epoch = catalog.call(CatalogLeaseContract.ACQUIRE_LEASE, lease).epoch();
+    catalog.call(CatalogGcContract.RETIRE_SEGMENTS, new RetireSegments(epoch, 9, false));
+  }
+
+  private static @Nullable String findNewName(String key, Instant time) {
+    var request = new ReadSiteHistories("renamed", List.of(key), "", null, List.of(time));
+    return catalog.call(READ_SITE_HISTORIES, request).histories().getFirst().newName();
+  }
+
+  @Test
+  void formerVersionLeadsToThePresentNameOfItsDataUntilTheReplicaHasCaughtUp() {
+    catalog.createBucket("renamed");
+    catalog.put(session, "renamed", "a");
+    var first = timeOf("a");
+    copy("a", "b");
+    var second = timeOf("b");
+    catalog.put(session, "renamed", "a");
+    copy("b", "c");
+    delete("renamed", "b");
+    catalog.sql("UPDATE version_tombstone SET since = now() - interval '1 day'");
+    purgeTombstones();
+
+    assertThat(findNewName("a", first)).isEqualTo("c");
+    assertThat(findNewName("b", second)).isEqualTo("c");
+    assertThat(findNewName("a", first.plusMillis(1))).isNull();
+
+    catalog.sql("UPDATE site SET replica_complete = now()");
+    purgeTombstones();
+    assertThat(findNewName("b", second)).isNull();
+    delete("renamed", "c");
+    assertThat(findNewName("a", first)).isNull();
   }
 
   @Test

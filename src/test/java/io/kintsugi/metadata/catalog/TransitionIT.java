@@ -20,6 +20,11 @@ import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
 import io.kintsugi.contract.catalog.CatalogStorageClassContract;
 import io.kintsugi.contract.catalog.CatalogStorageClassContract.PutStorageClass;
 import io.kintsugi.contract.catalog.CatalogStorageClassContract.RemoveStorageClass;
+import io.kintsugi.contract.importer.SiteFeedContract;
+import io.kintsugi.contract.importer.SiteFeedContract.DirtyKey;
+import io.kintsugi.contract.importer.SiteFeedContract.FeedCursor;
+import io.kintsugi.contract.importer.SiteFeedContract.ReadSiteChanges;
+import io.kintsugi.contract.importer.SiteFeedContract.SiteChanges;
 import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.model.shard.ErasureLayout;
@@ -238,6 +243,26 @@ class TransitionIT {
                 + countRows("transition_change")
                 + countRows("transition_bucket"))
         .isZero();
+  }
+
+  @Test
+  void feedOfAReplicaNamesTheKeysOfDataThatHasMoved() {
+    put("a/first", "b/stays");
+    copy("a/first", "a/second");
+    save(BY_ADMIN, moving("a/", "warm"));
+    var start = readFeed(null).next();
+    sweep();
+    put("later");
+
+    var page = readFeed(start);
+    assertThat(page.transitioned()).map(DirtyKey::key).containsExactly("a/first", "a/second");
+    assertThat(readFeed(page.next()).keys()).map(DirtyKey::key).containsExactly("later");
+    var ofOthers = new ReadSiteChanges(start, List.of("other"));
+    assertThat(catalog.call(SiteFeedContract.READ_SITE_CHANGES, ofOthers).transitioned()).isEmpty();
+  }
+
+  private SiteChanges readFeed(@Nullable FeedCursor cursor) {
+    return catalog.call(SiteFeedContract.READ_SITE_CHANGES, new ReadSiteChanges(cursor, List.of()));
   }
 
   @Test

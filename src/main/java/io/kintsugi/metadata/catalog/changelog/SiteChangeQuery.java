@@ -10,7 +10,6 @@ import io.kintsugi.contract.importer.SiteFeedContract.SiteChanges;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SynchronousReplication;
-import io.kintsugi.metadata.catalog.digest.DigestColumns;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -18,7 +17,6 @@ import io.vertx.sqlclient.SqlConnection;
 import java.time.Instant;
 import java.time.OffsetDateTime;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -57,11 +55,10 @@ public final class SiteChangeQuery {
       """
       SELECT seq, kind, at, b.key, coalesce(b.bucket, b.name, CASE WHEN b."table" = 'policy'
                THEN substring(b."keyJson"::json ->> 'name' FROM '^retention/(.*)') END) AS bucket,
-             (b."table" ^@ 'access.' OR b."table" IN ('user_quota', 'site')) IS TRUE AS identities,
-             CASE WHEN kind = ANY($4) THEN b."versionId" END AS written_id
+             (b."table" ^@ 'access.' OR b."table" IN ('user_quota', 'site')) IS TRUE AS identities
         FROM (SELECT * FROM change WHERE seq > $1 ORDER BY seq LIMIT $3) c,
              json_to_record(CASE WHEN kind = ANY($2) THEN body ELSE '{}' END)
-               AS b(bucket text, key text, name text, "table" text, "keyJson" text, "versionId" text)
+               AS b(bucket text, key text, name text, "table" text, "keyJson" text)
        ORDER BY seq
       """;
 
@@ -69,12 +66,21 @@ public final class SiteChangeQuery {
   private static final String NAMED_PAGE =
       """
       SELECT seq, kind, at, key, identities,
-             (SELECT etag FROM version
-               WHERE version_id = written_id::uuid AND deleted_seq IS NULL) AS etag,
              CASE WHEN bucket = ANY((SELECT excluded FROM site)::text[]) THEN NULL ELSE bucket END AS bucket
         FROM (%s) page ORDER BY seq
       """
           .formatted(PAGE);
+
+  /// The first names of the data that one change has given a storage class.
+  private static final String TRANSITIONED =
+      """
+      SELECT b.name, v.key
+        FROM change c, json_array_elements_text(c.body::json -> 'ownerIds') owner,
+             data_names(owner::uuid, $2::int) v,
+             LATERAL (SELECT name FROM bucket WHERE bucket_id = v.bucket_id OFFSET 0) b
+       WHERE c.seq = $1 AND v.deleted_seq IS NULL AND b.name IS NOT NULL AND NOT is_excluded_bucket(b.name)
+       LIMIT $2::int
+      """;
 
   private static final List<String> KINDS =
       Stream.of(
@@ -90,11 +96,6 @@ public final class SiteChangeQuery {
               ChangeKind.OBJECT_DELETED,
               ChangeKind.VERSION_ATTRIBUTES_SET,
               ChangeKind.ROW_CHANGED)
-          .map(ChangeKind::storedName)
-          .toList();
-
-  private static final List<String> WRITES =
-      Stream.of(ChangeKind.OBJECT_COMMITTED, ChangeKind.UPLOAD_COMPLETED, ChangeKind.VERSION_SHARED)
           .map(ChangeKind::storedName)
           .toList();
 
@@ -134,14 +135,36 @@ public final class SiteChangeQuery {
           new SiteChanges(log.state(), List.of(), List.of(), lost, log.end(), log.now(), 0));
     }
     long limit = SiteFeedContract.MAX_KEYS;
-    return Database.run(
-            tx,
-            NAMED_PAGE,
-            cursor.seq(),
-            KINDS.toArray(String[]::new),
-            limit,
-            WRITES.toArray(String[]::new))
-        .map(rows -> toChanges(rows, Set.copyOf(request.buckets()), log));
+    var scope = Set.copyOf(request.buckets());
+    return Database.run(tx, NAMED_PAGE, cursor.seq(), KINDS.toArray(String[]::new), limit)
+        .map(SiteChangeQuery::throughFirstTransition)
+        .compose(rows ->
+            readTransitioned(tx, rows.getLast(), scope)
+                .map(transitioned -> toChanges(rows, transitioned, scope, log)));
+  }
+
+  /// A transition ends its page, because it can name as many keys as a whole page does.
+  private static List<Row> throughFirstTransition(RowSet<Row> rows) {
+    long before = rows.stream().takeWhile(row -> !isTransition(row)).count();
+    return rows.stream().limit(before + 1).toList();
+  }
+
+  private static boolean isTransition(Row change) {
+    return ChangeKind.STORAGE_CLASS_ASSIGNED.storedName().equals(change.getString("kind"));
+  }
+
+  private static Future<List<DirtyKey>> readTransitioned(
+      SqlConnection tx, Row change, Set<String> scope) {
+    if (!isTransition(change)) {
+      return Future.succeededFuture(List.of());
+    }
+    var at = change.getOffsetDateTime("at").toInstant();
+    return Database.run(tx, TRANSITIONED, change.getLong("seq"), SiteFeedContract.MAX_KEYS)
+        .map(rows ->
+            rows.stream()
+                .map(row -> new DirtyKey(row.getString("name"), row.getString("key"), at))
+                .filter(key -> SiteFeedContract.isInScope(scope, key.bucket()))
+                .toList());
   }
 
   public static Future<LogPosition> locate(SqlConnection tx, @Nullable FeedCursor cursor) {
@@ -171,10 +194,10 @@ public final class SiteChangeQuery {
     return at == null ? lineage : lineage + "/" + at.toInstant();
   }
 
-  private static SiteChanges toChanges(RowSet<Row> rows, Set<String> scope, LogPosition log) {
+  private static SiteChanges toChanges(
+      List<Row> rows, List<DirtyKey> transitioned, Set<String> scope, LogPosition log) {
     var keys = new LinkedHashMap<String, DirtyKey>();
     var buckets = new LinkedHashMap<String, DirtyBucket>();
-    var etags = new LinkedHashSet<String>();
     for (var row : rows) {
       var bucket = row.getString("bucket");
       if (bucket == null || !SiteFeedContract.isInScope(scope, bucket)) {
@@ -184,9 +207,6 @@ public final class SiteChangeQuery {
       var at = row.getOffsetDateTime("at").toInstant();
       if (key != null) {
         keys.putIfAbsent(bucket + "/" + key, new DirtyKey(bucket, key, at));
-        if (row.getValue("etag") instanceof String stored) {
-          etags.add(DigestColumns.reveal(stored));
-        }
       } else {
         boolean deleted = ChangeKind.of(row.getString("kind")) == ChangeKind.BUCKET_DELETED;
         buckets.merge(
@@ -195,7 +215,7 @@ public final class SiteChangeQuery {
             (first, _) -> new DirtyBucket(bucket, first.at(), first.deleted() || deleted));
       }
     }
-    var last = rows.stream().toList().getLast();
+    var last = rows.getLast();
     // Later changes have committed after the transaction of this one began.
     var lastAt = last.getOffsetDateTime("at");
     long behind = log.end().seq() - last.getLong("seq");
@@ -207,6 +227,6 @@ public final class SiteChangeQuery {
         new FeedCursor(last.getLong("seq"), proof(log.lineage(), lastAt)),
         behind == 0 ? log.now() : lastAt.toInstant(),
         behind,
-        List.copyOf(etags));
+        transitioned);
   }
 }

@@ -42,11 +42,17 @@ final class TombstonePurger {
 
   /// Delete markers and versions that share data have no shards whose deletion an origin confirms.
   /// An upload that was completed to such a version goes with the last one that has its parts.
+  ///
+  /// A replica that lags finds the new name of an object by its tombstone, so a primary keeps those
+  /// for up to a week.
   private static final String DROP_MARKERS =
       """
       WITH due AS MATERIALIZED (
         SELECT ctid AS address, version_id FROM version_tombstone
-         WHERE since <= now() - $1 * interval '1 ms' ORDER BY since LIMIT $2 FOR UPDATE SKIP LOCKED
+         WHERE since <= least(now() - $1 * interval '1 ms', (
+           SELECT greatest(replica_complete, now() - interval '7 days') FROM site
+            WHERE role IN ('primary', 'demoted')))
+         ORDER BY since LIMIT $2 FOR UPDATE SKIP LOCKED
       ), dropped AS (
         DELETE FROM version WHERE version_id = ANY(ARRAY(SELECT version_id FROM due))
            AND deleted_seq IS NOT NULL AND NOT retained

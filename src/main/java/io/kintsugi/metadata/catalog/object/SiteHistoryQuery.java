@@ -24,6 +24,8 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
+import java.time.OffsetDateTime;
+import java.time.ZoneOffset;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -64,6 +66,12 @@ final class SiteHistoryQuery {
       """
           .formatted(EncryptionMetadata.KEY_HEADER, EncryptionMetadata.SSE_C_PREFIX);
 
+  private static final String NEW_NAMES =
+      """
+      SELECT present_name($1, key, written)
+        FROM unnest($2::text[], $3::timestamptz[]) WITH ORDINALITY u (key, written, i) ORDER BY i
+      """;
+
   private final Database db;
   private final RuntimeEnvironment env;
 
@@ -79,6 +87,9 @@ final class SiteHistoryQuery {
     CatalogErrors.requireAtMost(MAX_KEYS, request.keys(), "keys");
     request.keys().forEach(SqlIds::requireKey);
     SqlIds.requireText("after", request.after());
+    if (request.outgoing() != null && request.outgoing().size() != request.keys().size()) {
+      throw KintsugiException.invalid("The request must have one time for each key");
+    }
     return reads.run(() -> db.inTransaction(tx -> read(tx, request)));
   }
 
@@ -105,10 +116,28 @@ final class SiteHistoryQuery {
                   : Future.succeededFuture(request.keys());
           return listed.compose(keys ->
               readFirst(tx, id, keys, PAGE_BYTES)
+                  .compose(found -> addNewNames(tx, id, found, request))
                   .map(found -> {
                     boolean more = found.size() < keys.size() || (range && keys.size() == MAX_KEYS);
                     return new SiteHistories(created, found, more, fingerprint);
                   }));
+        });
+  }
+
+  private static Future<List<SiteHistory>> addNewNames(
+      SqlConnection tx, int bucketId, List<SiteHistory> histories, ReadSiteHistories request) {
+    var outgoing = request.outgoing();
+    if (outgoing == null || outgoing.isEmpty()) {
+      return Future.succeededFuture(histories);
+    }
+    var times = outgoing.stream().map(time -> time.atOffset(ZoneOffset.UTC));
+    var keys = request.keys().toArray(String[]::new);
+    return Database.run(tx, NEW_NAMES, bucketId, keys, times.toArray(OffsetDateTime[]::new))
+        .map(rows -> {
+          var names = rows.iterator();
+          return histories.stream()
+              .map(each -> each.withNewName(names.next().getString(0)))
+              .toList();
         });
   }
 

@@ -29,13 +29,7 @@ final class BacklogOutcomes {
   /// If the entry was added again during the attempt, it stays in the backlog. It then lacks only
   /// changes after the feed's time.
   static BacklogOutcome done(BacklogEntry entry, FeedState state) {
-    return done(entry, state, null);
-  }
-
-  /// Also tells the waiting deletions that some content has a name here.
-  static BacklogOutcome done(BacklogEntry entry, FeedState state, @Nullable Long content) {
-    var next = move(entry, entry.item().lane(), state.upTo(), 0, null);
-    return new BacklogOutcome(next.withContent(content), null);
+    return new BacklogOutcome(move(entry, entry.item().lane(), state.upTo(), 0, null), null);
   }
 
   /// Moves an entry to another lane, where it is due at once.
@@ -98,6 +92,6 @@ final class BacklogOutcomes {
       @Nullable ImportIssue issue) {
     var old = entry.item();
     var item = new BacklogItem(lane, old.bucket(), old.key(), since, old.absence(), old.scan());
-    return new BacklogEntry(entry.id(), entry.revision(), item, attempts, issue, entry.content());
+    return new BacklogEntry(entry.id(), entry.revision(), item, attempts, issue);
   }
 }

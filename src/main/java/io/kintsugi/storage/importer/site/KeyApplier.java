@@ -3,14 +3,11 @@ package io.kintsugi.storage.importer.site;
 import io.kintsugi.common.throttle.TaskLimiter;
 import io.kintsugi.contract.importer.ImportContract.ImportIssue;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
-import io.kintsugi.contract.importer.SiteBacklogContract;
 import io.kintsugi.contract.importer.SiteBacklogContract.AbsenceRule;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogEntry;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogItem;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogLane;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogOutcome;
-import io.kintsugi.contract.importer.SiteFeedContract.CursorState;
-import io.kintsugi.contract.importer.SiteFeedContract.SiteChanges;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.storage.importer.copy.BucketContext;
 import io.kintsugi.storage.importer.site.BucketApplier.OpenBucket;
@@ -22,13 +19,11 @@ import io.vertx.core.Future;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Makes the versions of a replica's keys equal to the primary's.
@@ -40,8 +35,7 @@ final class KeyApplier {
   record KeyBatch(
       List<BacklogOutcome> settled, Map<BacklogEntry, ReplicatedKey> pending, boolean heavy) {}
 
-  /// How long an entry waits for the feed, or for the deletion of the bucket that has had its
-  /// bucket's name.
+  /// How long an entry waits for the deletion of the bucket that has had its bucket's name.
   private static final long POSTPONEMENT_MILLIS = Duration.ofSeconds(1).toMillis();
 
   private static final int ABANDONED_KEYS = 200;
@@ -74,38 +68,7 @@ final class KeyApplier {
             open.isReplaced()
                 ? Future.succeededFuture(new KeyBatch(waiting.toList(), Map.of(), false))
                 : read(entries, state))
-        .compose(batch ->
-            entries.getFirst().item().lane() == BacklogLane.DELETED
-                ? state.later().get().map(later -> postponeRenamed(batch, later))
-                : Future.succeededFuture(batch));
-  }
-
-  /// Postpones the deletions that changes after the cursor may concern.
-  ///
-  /// The copies that they have waited for went by the primary's present state, which is ahead of
-  /// the feed. One may have found its key renamed again, to a name that is not in the backlog yet.
-  private KeyBatch postponeRenamed(KeyBatch batch, SiteChanges later) {
-    boolean incomplete = later.state() != CursorState.VALID || later.behind() > 0;
-    var written = new HashSet<>(replica.contentsWrittenBy(later));
-    var named =
-        later.keys().stream()
-            .map(key -> key.bucket() + "/" + key.key())
-            .collect(Collectors.toSet());
-    var settled = new ArrayList<>(batch.settled());
-    var pending = new LinkedHashMap<>(batch.pending());
-    var oldest = replica.term.clock().instant().minus(SiteBacklogContract.MAX_RENAME_WAIT);
-    for (var entry : batch.pending().keySet()) {
-      var item = entry.item();
-      boolean concerned =
-          incomplete
-              || written.contains(entry.content())
-              || named.contains(item.bucket() + "/" + item.key());
-      if (concerned && item.since().isAfter(oldest)) {
-        pending.remove(entry);
-        settled.add(postpone(entry));
-      }
-    }
-    return new KeyBatch(settled, pending, batch.heavy());
+        .compose(batch -> new RenameGuard(replica, bucket, state.cursor()).holdBack(batch));
   }
 
   private static BacklogOutcome postpone(BacklogEntry entry) {
@@ -134,7 +97,12 @@ final class KeyApplier {
     for (var entry : entries) {
       var key = page.keys().getOrDefault(entry.item().key(), Optional.empty());
       if (key.isPresent()) {
-        pending.put(entry, key.get());
+        var lane = laneFor(entry.item().lane(), key.get());
+        if (lane == entry.item().lane()) {
+          pending.put(entry, key.get());
+        } else {
+          settled.add(BacklogOutcomes.moved(entry, lane));
+        }
       } else if (page.keys().containsKey(entry.item().key())) {
         var failure =
             ImportFailures.issue(ImportIssueCode.REFUSED, "The key has too many versions.");
@@ -147,37 +115,33 @@ final class KeyApplier {
     return new KeyBatch(settled, pending, page.heavy());
   }
 
+  private static BacklogLane laneFor(BacklogLane lane, ReplicatedKey key) {
+    if (lane != BacklogLane.CHANGED && lane != BacklogLane.LARGE) {
+      return lane;
+    }
+    var missing = key.missing();
+    if (missing.stream().anyMatch(each -> each.sizeBytes() >= BucketContext.LARGE_BYTES)) {
+      return BacklogLane.LARGE;
+    }
+    boolean onlyDeleted =
+        missing.stream().allMatch(SourceVersion::isMarker)
+            && !(missing.isEmpty() && key.comparison().obsolete().isEmpty());
+    return onlyDeleted ? BacklogLane.DELETED : lane;
+  }
+
   Future<BacklogOutcome> apply(BacklogEntry entry, ReplicatedKey key, FeedState state) {
     var item = entry.item();
-    var missing =
-        key.comparison().source().stream()
-            .filter(each -> key.comparison().copyOf(each) == null)
-            .toList();
-    if (item.lane() == BacklogLane.CHANGED
-        && missing.stream().anyMatch(each -> each.sizeBytes() >= BucketContext.LARGE_BYTES)) {
-      return Future.succeededFuture(BacklogOutcomes.moved(entry, BacklogLane.LARGE));
-    }
-    if ((item.lane() == BacklogLane.CHANGED || item.lane() == BacklogLane.LARGE)
-        && missing.stream().allMatch(SourceVersion::isMarker)
-        && !(missing.isEmpty() && key.comparison().obsolete().isEmpty())) {
-      var waiting = entry.withContent(key.outgoingEtag().map(replica::contentOf).orElse(null));
-      return Future.succeededFuture(BacklogOutcomes.moved(waiting, BacklogLane.DELETED));
-    }
     return buckets
         .open(item.bucket())
         .compose(open ->
             open.isReplaced()
                 ? Future.succeededFuture(postpone(entry))
-                : buckets.whileWriting(
-                    item.bucket(), () -> synchronize(entry, key, missing, open, state)));
+                : buckets.whileWriting(item.bucket(), () -> synchronize(entry, key, open, state)));
   }
 
   private Future<BacklogOutcome> synchronize(
-      BacklogEntry entry,
-      ReplicatedKey key,
-      List<SourceVersion> missing,
-      OpenBucket open,
-      FeedState state) {
+      BacklogEntry entry, ReplicatedKey key, OpenBucket open, FeedState state) {
+    var missing = key.missing();
     if (!open.versioned()
         && missing.stream().anyMatch(each -> !each.id().equals(SourceVersion.NULL_ID))) {
       throw ImportFailures.issue(ImportIssueCode.CHANGED, "Its bucket has no versioning yet.");
@@ -190,9 +154,7 @@ final class KeyApplier {
           CrashPoint.SITE_KEY_COPIED.hit();
           var reported = issue.get();
           if (reported == null) {
-            // A spared version stays in place of the primary's.
-            var here = key.currentEtag().filter(_ -> item.absence() != AbsenceRule.SPARE);
-            return BacklogOutcomes.done(entry, state, here.map(replica::contentOf).orElse(null));
+            return BacklogOutcomes.done(entry, state);
           }
 
           if (reported.code() != ImportIssueCode.CUSTOMER_KEY) {

@@ -1,8 +1,5 @@
 package io.kintsugi.storage.importer.site;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
-import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.common.key.Utf8Order;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.importer.CatalogImportContract;
@@ -13,6 +10,7 @@ import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.importer.ReplicationContract.SiteProblemCode;
 import io.kintsugi.contract.importer.SiteBacklogContract;
 import io.kintsugi.contract.importer.SiteBacklogContract.AddBacklog;
+import io.kintsugi.contract.importer.SiteBacklogContract.AddedKeys;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogItem;
 import io.kintsugi.contract.importer.SiteBucketContract.ExportSiteBuckets;
 import io.kintsugi.contract.importer.SiteBucketContract.SiteBucket;
@@ -20,7 +18,6 @@ import io.kintsugi.contract.importer.SiteBucketContract.SiteBucketPage;
 import io.kintsugi.contract.importer.SiteFeedContract;
 import io.kintsugi.contract.importer.SiteFeedContract.FeedCursor;
 import io.kintsugi.contract.importer.SiteFeedContract.ReadSiteHistories;
-import io.kintsugi.contract.importer.SiteFeedContract.SiteChanges;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteHistories;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteHistory;
 import io.kintsugi.core.KeyedSerialExecutor;
@@ -30,7 +27,6 @@ import io.kintsugi.storage.importer.copy.CopyContext;
 import io.kintsugi.storage.importer.source.SourceClient;
 import io.kintsugi.storage.importer.source.SourceConnector;
 import io.vertx.core.Future;
-import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -129,25 +125,13 @@ final class ReplicaContext {
     return link.source().buckets().isEmpty() || link.source().buckets().contains(bucket);
   }
 
-  /// Returns what stands for an ETag in the backlog. The hash is keyed, because the database must
-  /// not reveal the digest of an encrypted object.
-  long contentOf(String etag) {
-    var key = link.credentials().secretKey().getBytes(UTF_8);
-    return ByteBuffer.wrap(Digests.hmacSha256(key, "backlog/" + etag)).getLong();
-  }
-
-  List<Long> contentsWrittenBy(SiteChanges changes) {
-    var etags = changes.etags();
-    return etags == null ? List.of() : etags.stream().map(this::contentOf).toList();
-  }
-
   <Q extends Record, A extends Record> Future<A> write(RpcMethod<Q, A> method, Q request) {
     return backlogWrites.submit(() -> run(() -> copy.request(method, request)));
   }
 
-  Future<KeyPage> add(List<BacklogItem> items) {
+  Future<AddedKeys> add(List<BacklogItem> items) {
     return items.isEmpty()
-        ? Future.succeededFuture(new KeyPage(List.of()))
+        ? Future.succeededFuture(new AddedKeys(List.of(), List.of()))
         : write(SiteBacklogContract.ADD_BACKLOG, AddBacklog.of(items, paused(), term.epoch()));
   }
 

@@ -26,7 +26,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.stream.Stream;
 
 /// The histories of one key at the primary and at its replica.
 ///
@@ -55,16 +54,29 @@ final class ReplicatedKey {
     return stored;
   }
 
-  /// Returns the ETag of the primary's current version, unless that is none or a delete marker.
-  Optional<String> currentEtag() {
-    var source = comparison.source();
-    return Optional.ofNullable(source.isEmpty() ? null : source.getLast().etag());
+  /// Returns the primary's current version, unless that is none or a delete marker.
+  Optional<SourceVersion> current() {
+    return comparison.source().reversed().stream().findFirst().filter(each -> !each.isMarker());
   }
 
-  /// Returns the ETag of the newest version here that following the primary removes or hides.
-  Optional<String> outgoingEtag() {
-    var outgoing = currentEtag().isEmpty() ? local : comparison.obsolete();
-    return outgoing.reversed().stream().flatMap(each -> Stream.ofNullable(each.etag())).findFirst();
+  /// Returns whether the current version here has the content of the primary's.
+  boolean hasCurrentContent() {
+    return head().isPresent() && outgoing().isEmpty();
+  }
+
+  /// Returns the current version here, if following the primary takes the key from its content.
+  Optional<LocalVersion> outgoing() {
+    var etag = current().map(each -> requireNonNull(each.etag())).orElse("");
+    return head().filter(each -> !etag.equals(each.etag()) && !etag.equals(each.visible().etag()));
+  }
+
+  private Optional<LocalVersion> head() {
+    return local.reversed().stream().findFirst().filter(each -> each.etag() != null);
+  }
+
+  /// Returns the primary's versions that have no copy here.
+  List<SourceVersion> missing() {
+    return comparison.source().stream().filter(each -> comparison.copyOf(each) == null).toList();
   }
 
   boolean differs() {

@@ -18,6 +18,7 @@ import io.kintsugi.contract.importer.SiteBucketContract.ExportSiteBuckets;
 import io.kintsugi.contract.importer.SiteBucketContract.SiteBucketPage;
 import io.kintsugi.contract.importer.SiteFeedContract;
 import io.kintsugi.contract.importer.SiteFeedContract.CursorState;
+import io.kintsugi.contract.importer.SiteFeedContract.DirtyKey;
 import io.kintsugi.contract.importer.SiteFeedContract.FeedCursor;
 import io.kintsugi.contract.importer.SiteFeedContract.FeedPage;
 import io.kintsugi.contract.importer.SiteFeedContract.Handover;
@@ -45,6 +46,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -103,7 +105,9 @@ final class SiteClient {
     if (keys.size() > MAX_KEYS
         || JsonCodec.encode(request).length > SiteFeedContract.MAX_REQUEST_BYTES) {
       var half = keys.subList(0, keys.size() / 2);
-      return histories(new ReadSiteHistories(request.bucket(), half, "", request.cursor()))
+      var outgoing = request.outgoing() == null ? null : request.outgoing().subList(0, half.size());
+      return histories(
+              new ReadSiteHistories(request.bucket(), half, "", request.cursor(), outgoing))
           .map(page ->
               new SiteHistories(page.bucketCreated(), page.histories(), true, page.fingerprint()));
     }
@@ -198,7 +202,12 @@ final class SiteClient {
     require(page.role() != null && changes.state() != null, "a member is missing");
     require(changes.next().hasValidForm() && isTime(changes.upTo()), "its position is invalid");
     require(entries <= MAX_KEYS && changes.behind() >>> 48 == 0, "a count is out of range");
-    require(changes.etags() == null || changes.etags().size() <= MAX_KEYS, "it has too many ETags");
+    var transitioned = Objects.requireNonNullElse(changes.transitioned(), List.<DirtyKey>of());
+    require(transitioned.size() <= MAX_KEYS, "a count is out of range");
+    for (var key : transitioned) {
+      require(BucketNames.isWellFormed(key.bucket()) && isKey(key.key()), "a name is invalid");
+      require(isTime(key.at()), "a change is invalid");
+    }
     int least = Math.max(entries, Long.signum(changes.behind()));
     require(
         changes.state() == CursorState.VALID
@@ -232,6 +241,7 @@ final class SiteClient {
       require(keys.equals(named.subList(0, count)), "it has other keys than were requested");
     }
     for (var history : page.histories()) {
+      require(history.newName() == null || isKey(history.newName()), "a name is invalid");
       var ids = new HashSet<String>();
       for (var version : history.versions()) {
         require(ids.add(version.id()), "a version is listed twice");

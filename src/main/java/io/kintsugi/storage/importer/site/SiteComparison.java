@@ -113,7 +113,7 @@ final class SiteComparison {
     return replica
         .add(differing)
         .map(added -> {
-          var decided = Set.copyOf(added.keys());
+          var decided = Set.copyOf(added.decided());
           var surveys = new HashMap<String, LossSurvey>();
           page.keys()
               .forEach((key, pair) ->
@@ -227,6 +227,6 @@ final class SiteComparison {
   }
 
   private static BacklogItem found(BacklogItem scope, String key, AbsenceRule absence) {
-    return new BacklogItem(BacklogLane.FOUND, scope.bucket(), key, scope.since(), absence, null);
+    return BacklogItem.found(scope.bucket(), key, scope.since(), absence);
   }
 }

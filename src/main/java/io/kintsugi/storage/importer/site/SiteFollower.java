@@ -20,6 +20,7 @@ import io.kintsugi.contract.importer.SiteBacklogContract.GetBacklog;
 import io.kintsugi.contract.importer.SiteBacklogContract.ResetBacklog;
 import io.kintsugi.contract.importer.SiteFeedContract;
 import io.kintsugi.contract.importer.SiteFeedContract.CursorState;
+import io.kintsugi.contract.importer.SiteFeedContract.DirtyKey;
 import io.kintsugi.contract.importer.SiteFeedContract.FeedCursor;
 import io.kintsugi.contract.importer.SiteFeedContract.FeedPage;
 import io.kintsugi.contract.importer.SiteFeedContract.PollChanges;
@@ -263,13 +264,7 @@ final class SiteFollower {
               .forEach(this::forgetSettings);
           return replica.write(
               SiteBacklogContract.ADD_BACKLOG,
-              new AddBacklog(
-                  items,
-                  replica.paused(),
-                  stored,
-                  next,
-                  term.epoch(),
-                  replica.contentsWrittenBy(changes)));
+              new AddBacklog(items, replica.paused(), stored, next, term.epoch()));
         })
         .map(_ -> {
           CrashPoint.SITE_FEED_STORED.hit();
@@ -289,13 +284,7 @@ final class SiteFollower {
   }
 
   private void follow(String stored, FeedCursor cursor, Instant upTo) {
-    var feed =
-        new FeedState(
-            cursor,
-            upTo,
-            this::isCrowded,
-            () -> readChanges(cursor, Duration.ZERO).map(FeedPage::changes));
-    moveTo(new Following(stored, feed));
+    moveTo(new Following(stored, new FeedState(cursor, upTo, this::isCrowded)));
     if (failure != null) {
       LOG.info("Replication continues");
       scheduler.retryNow();
@@ -340,6 +329,13 @@ final class SiteFollower {
               : new BacklogItem(
                   BacklogLane.CHANGED, dirty.bucket(), dirty.key(), at, AbsenceRule.DELETE, null));
     }
+    // What is left out here, the periodic comparison finds.
+    Objects.requireNonNullElse(changes.transitioned(), List.<DirtyKey>of()).stream()
+        .filter(dirty -> !isCrowded(dirty.bucket()))
+        .map(dirty ->
+            BacklogItem.found(
+                dirty.bucket(), dirty.key(), clamp(dirty.at(), since), AbsenceRule.SPARE))
+        .forEach(items::add);
     items.removeIf(item -> !item.bucket().isEmpty() && !replica.covers(item.bucket()));
     // The feed does not name a bucket that is older than the cursor of a handover.
     return (state instanceof Connecting

@@ -13,6 +13,8 @@ import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.StoredBucketDocuments;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
 import io.kintsugi.contract.catalog.SiteClosure;
 import io.kintsugi.contract.importer.CatalogImportContract;
 import io.kintsugi.contract.importer.CatalogImportContract.ListKeys;
@@ -45,9 +47,13 @@ import io.kintsugi.contract.importer.SiteFeedContract.SiteHistory;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteVersion;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.bucket.BucketQuota;
+import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.VersionAttributes;
+import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.object.CorsContract;
 import io.kintsugi.contract.object.ObjectContract;
+import io.kintsugi.contract.object.ObjectContract.ObjectStored;
+import io.kintsugi.contract.object.ObjectContract.PutObject;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
@@ -65,16 +71,18 @@ import io.vertx.core.Promise;
 import io.vertx.core.http.HttpServerRequest;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -101,6 +109,9 @@ class SiteFollowerIT {
   private Map<BucketDocumentKind, String> documents = Map.of();
   private boolean silent;
   private boolean longPollsLag;
+  private final Map<String, String> newNames = new HashMap<>();
+  private final Map<String, Runnable> stalled = new ConcurrentHashMap<>();
+  private List<DirtyKey> transitioned = List.of();
   private final LeaseTerm term = acquireLease();
   private final SiteFollower follower = connect();
 
@@ -139,15 +150,18 @@ class SiteFollowerIT {
         new SiteFollower.Link("b", "a", source, key, Duration.ofDays(1), true, 0, Set.of()));
   }
 
-  /// The download of a key that starts with `slow` never ends.
+  /// The download of a key that starts with `slow` waits for [#finishDownload].
   private void serve(HttpServerRequest request) {
     if (silent) {
       return;
     }
     if (Objects.requireNonNull(request.path()).startsWith("/" + BUCKET)) {
       downloads.add(request.path());
-      if (!Objects.requireNonNull(request.path()).contains("/slow")) {
-        request.response().putHeader("ETag", ETAG).end("x");
+      Runnable respond = () -> request.response().putHeader("ETag", ETAG).end("x");
+      if (Objects.requireNonNull(request.path()).contains("/slow")) {
+        stalled.put(request.path(), respond);
+      } else {
+        respond.run();
       }
       return;
     }
@@ -192,20 +206,12 @@ class SiteFollowerIT {
     int from = cursor != null && state == CursorState.VALID ? (int) cursor.seq() - 1 : log.size();
     var keys = log.subList(from, lags ? from : log.size());
     var end = new FeedCursor(from + keys.size() + 1L, "proof");
-    var etags = keys.stream().map(DirtyKey::key).flatMap(this::etagsOf).toList();
+    var moved = transitioned;
+    transitioned = List.of();
     return new FeedPage(
         "a",
         SiteRole.DEMOTED,
-        new SiteChanges(state, keys, List.of(), identityChanges > 0, end, Instant.now(), 0, etags));
-  }
-
-  private Stream<String> etagsOf(String key) {
-    var history = primary.get(key);
-    return history == null
-        ? Stream.empty()
-        : history.versions().stream()
-            .filter(version -> version.etag() != null)
-            .map(version -> Objects.requireNonNull(version.etag()));
+        new SiteChanges(state, keys, List.of(), identityChanges > 0, end, Instant.now(), 0, moved));
   }
 
   /// Lists three keys at a time.
@@ -217,7 +223,10 @@ class SiteFollowerIT {
     var page =
         keys.stream()
             .limit(3)
-            .map(key -> primary.getOrDefault(key, new SiteHistory(key, List.of(), false)));
+            .map(key ->
+                primary
+                    .getOrDefault(key, new SiteHistory(key, List.of(), false))
+                    .withNewName(request.outgoing() == null ? null : newNames.get(key)));
     return new SiteHistories(Instant.EPOCH, page.toList(), keys.size() > 3);
   }
 
@@ -273,17 +282,21 @@ class SiteFollowerIT {
 
   private void rename(String from, String to) {
     change(() -> {
-      write(to, BucketContext.LARGE_BYTES, etagsOf(from).findFirst().orElseThrow());
+      copy(from, to);
       lose(from);
     });
   }
 
-  private void write(String key, long sizeBytes) {
-    write(key, sizeBytes, ETAG);
+  /// The copy has another ETag, like one that was made in parts.
+  private void copy(String from, String to) {
+    write(to, 1);
+    newNames.replaceAll((_, name) -> name.equals(from) ? to : name);
+    newNames.putIfAbsent(from, to);
   }
 
-  private void write(String key, long sizeBytes, String etag) {
-    var version = new SiteVersion("null", sizeBytes, etag, Instant.EPOCH, Map.of(), false, null);
+  private void write(String key, long sizeBytes) {
+    var time = Instant.now().truncatedTo(ChronoUnit.MILLIS).plusMillis(log.size());
+    var version = new SiteVersion("null", sizeBytes, ETAG, time, Map.of(), false, null);
     primary.put(key, new SiteHistory(key, List.of(version), false));
     log.add(new DirtyKey(BUCKET, key, Instant.now()));
   }
@@ -478,79 +491,154 @@ class SiteFollowerIT {
     awaitStatus(_ -> catalog.sql(count) == 1);
   }
 
-  /// Stands in for the end of a download that hangs.
-  private void finishEntry(String key) {
-    catalog.sql("DELETE FROM site_backlog WHERE key = '%s'".formatted(key));
+  /// Stands in for the write path, and notes the keys in the order of their commits.
+  private List<String> acceptWrites() {
+    var committed = new CopyOnWriteArrayList<String>();
+    var session = catalog.openSession();
+    change(() ->
+        term.bus()
+            .handle(
+                ObjectContract.PUT_OBJECT,
+                put ->
+                    Future.<Void>future(ended ->
+                            term.streams()
+                                .accept(put.body(), 1 << 16)
+                                .endHandler(ended::complete)
+                                .handler(_ -> {}))
+                        .compose(_ -> commit(session, put))
+                        .onSuccess(_ -> committed.add(put.key()))));
+    return committed;
   }
 
-  private void assertNothingIsDeleted() {
-    var later = Instant.now().plusSeconds(1);
+  private Future<ObjectStored> commit(String session, PutObject put) {
+    var segment = catalog.segment(session, 0, 0, 1, new ErasureLayout(2, 1));
+    var info = new ObjectInfo(1, ETAG, null, Map.of(), Map.of(), Instant.now(), put.attributes());
+    var commit =
+        new CommitObject(
+            session,
+            BUCKET,
+            put.key(),
+            segment.writeId(),
+            info,
+            List.of(segment),
+            put.condition(),
+            0,
+            null);
+    return term.bus()
+        .request(CatalogContract.COMMIT_OBJECT, commit)
+        .map(result -> new ObjectStored(result.versionId(), result.info(), null, null));
+  }
+
+  private void finishDownload(String key) {
+    var path = "/" + BUCKET + "/" + key;
+    awaitStatus(_ -> stalled.containsKey(path));
+    change(Objects.requireNonNull(stalled.remove(path)));
+  }
+
+  private void assertNothingIsRemoved() {
+    var later = Instant.now().plusMillis(500);
     awaitStatus(status -> Objects.requireNonNull(status.lastContact()).isAfter(later));
-    assertKeys("abcdefghijkl");
+    assertThat(catalog.sql("SELECT count(*) FROM version WHERE deleted_seq IS NOT NULL")).isZero();
   }
 
   @Test
-  void renamedKeyStaysUntilItsLastNameIsCopied() {
+  void renamedKeyStaysUntilItsLastNameIsCopiedHoweverLateThatIs() {
+    acceptWrites();
     rename("a", "slow1");
     awaitEntry("a", "deleted");
-    awaitEntry("slow1", "large");
-    assertNothingIsDeleted();
+    assertNothingIsRemoved();
 
-    rename("slow1", "slow2");
-    awaitEntry("slow2", "large");
-    finishEntry("slow1");
-    assertNothingIsDeleted();
-
+    catalog.sql("UPDATE site_backlog SET since = since - interval '2 hours' WHERE key = 'a'");
     change(() -> longPollsLag = true);
-    rename("slow2", "slow3");
-    finishEntry("slow2");
-    assertNothingIsDeleted();
+    rename("slow1", "slow2");
+    finishDownload("slow1");
+    assertNothingIsRemoved();
 
     change(() -> longPollsLag = false);
-    awaitEntry("slow3", "large");
-    finishEntry("slow2");
-    assertNothingIsDeleted();
-
-    finishEntry("slow3");
-    assertCaughtUp("bcdefghijkl", 0);
+    finishDownload("slow2");
+    assertCaughtUp("bcdefghijklslow2", 0);
   }
 
   @Test
-  void deletionStopsFollowingItsContentAfterAnHour() {
-    rename("a", "slow1");
-    awaitEntry("a", "deleted");
-    awaitEntry("slow1", "large");
-    catalog.sql("UPDATE site_backlog SET since = since - interval '61 minutes' WHERE key = 'a'");
+  void rotatedKeysAreOverwrittenOnlyOnceTheirNewNamesAreCopied() {
+    var committed = acceptWrites();
+    change(() -> {
+      copy("b", "slow");
+      write("b", 1);
+      newNames.put("a", "b");
+      write("a", 1);
+      write("c", 1);
+    });
+    awaitStatus(_ -> committed.contains("c"));
+    finishDownload("slow");
 
-    rename("slow1", "slow2");
-    awaitEntry("slow2", "large");
-    change(() -> longPollsLag = true);
-    rename("slow2", "slow3");
-    finishEntry("slow1");
-
-    awaitStatus(_ -> catalog.sql("SELECT count(*) FROM site_backlog WHERE key = 'a'") == 0);
-    assertKeys("bcdefghijkl");
+    assertCaughtUp("abcdefghijklslow", 0);
+    assertThat(committed).containsExactly("c", "slow", "b", "a");
   }
 
   @Test
-  void deletionWaitsForNoLaterWriteOfOtherContentOrOfContentThatIsHere() {
-    catalog.sql("UPDATE version SET etag = 'same' WHERE key IN ('a', 'b')");
-    var read = new ReadSiteHistories(BUCKET, List.of("a", "b"), "", null);
-    var twins = catalog.call(SiteFeedContract.READ_SITE_HISTORIES, read).histories();
-    change(() -> twins.forEach(history -> primary.put(history.key(), history)));
-    rename("a", "slow1");
-    lose("c", CursorState.VALID);
-    awaitEntry("a", "deleted");
-    awaitEntry("c", "deleted");
+  void comparisonRemovesARenamedKeyOnlyOnceItsNewNameIsCopied() {
+    acceptWrites();
+    change(() -> {
+      copy("a", "slow");
+      lose("a");
+      nextState = CursorState.DIVERGED;
+    });
+    awaitEntry("slow", "found");
+    assertNothingIsRemoved();
 
-    change(() -> log.add(new DirtyKey(BUCKET, "b", Instant.now())));
-    assertNothingIsDeleted();
-    rename("slow1", "slow2");
-    awaitEntry("slow2", "large");
-    finishEntry("slow1");
+    finishDownload("slow");
+    assertCaughtUp("bcdefghijklslow", 1);
+  }
 
-    awaitStatus(status -> Objects.equals(status.backlog(), 1L));
-    assertKeys("bdefghijkl");
+  @Test
+  void keysThatHaveSwappedTheirContentDoNotWaitForEachOther() {
+    var committed = acceptWrites();
+    change(() -> {
+      write("a", 1);
+      write("b", 1);
+      newNames.putAll(Map.of("a", "b", "b", "a"));
+    });
+
+    assertCaughtUp("abcdefghijkl", 0);
+    assertThat(committed).containsExactly("a", "b");
+  }
+
+  @Test
+  void newNameThatKeepsFailingHoldsUpOnlyTheDeletionOfItsFormerName() {
+    var committed = acceptWrites();
+    change(() -> {
+      copy("a", "x");
+      copy("b", "y");
+      List.of("x", "y").forEach(key -> primary.put(key, new SiteHistory(key, List.of(), true)));
+      lose("a");
+      write("b", 1);
+      lose("c");
+    });
+
+    awaitStatus(status -> committed.contains("b") && Objects.equals(status.backlog(), 3L));
+    assertKeys("abdefghijkl");
+    assertThat(catalog.call(KeptVersionContract.LIST_KEPT, new ListKept(null, 0, 9)).versions())
+        .map(KeptVersion::key)
+        .containsExactly("b");
+  }
+
+  @Test
+  void notesTheClassThatATransitionHasAssigned() {
+    assertCaughtUp("abcdefghijkl", 0);
+    change(() -> {
+      var old = Objects.requireNonNull(primary.get("a")).versions().getFirst();
+      var moved =
+          new SiteVersion(
+              old.id(), old.sizeBytes(), old.etag(), old.modified(), Map.of(), false, "cold");
+      primary.put("a", new SiteHistory("a", List.of(moved), false));
+      transitioned = List.of(new DirtyKey(BUCKET, "a", Instant.now()));
+      lose("l");
+    });
+
+    awaitStatus(_ -> catalog.sql("SELECT count(*) FROM retained_version") == 1);
+    assertCaughtUp("abcdefghijk", 0);
+    assertThat(catalog.sql("SELECT count(*) FROM version WHERE attributes::text ~ 'cold'")).isOne();
   }
 
   @Test
