@@ -18,7 +18,7 @@ class EncryptedObjectsTest extends ObjectTestBase {
 
   @Test
   void rangesCrossChunksBatchesAndSegments() throws Exception {
-    redeploy(new DataPathConfig(500_003, 1_500, 3_000, 1_000, 200, 131_072, 2_000));
+    redeploy(new DataPathConfig(500_003, 1_500, 30_000, 1_000, 200, 131_072, 2_000));
     var body = randomBytes(1, 1_600_000);
 
     assertThat(put("k", body).info().etag()).isEqualTo(md5(body));

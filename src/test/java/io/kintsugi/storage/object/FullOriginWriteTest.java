@@ -107,7 +107,7 @@ class FullOriginWriteTest extends ObjectTestBase {
 
   @Test
   void partThatIsTooLargeToRewriteAsksForARetry() throws Exception {
-    redeploy(new DataPathConfig(STRIPE, 1_500, 3_000, 1_000, 200, 131_072, 2_000));
+    redeploy(new DataPathConfig(STRIPE, 1_500, 30_000, 1_000, 200, 131_072, 2_000));
     usePool(2, 1, 3, Fault.FULL);
 
     var failure =

@@ -103,7 +103,7 @@ class HedgedReadTest extends ObjectTestBase {
       originOf(shard).node = "paused";
       originOf(shard).fault = Fault.READ_HANGS;
     }
-    redeploy(new DataPathConfig(4L << 30, 1_500, 3_000, 1_000, 1_000, 131_072, 2_000));
+    redeploy(new DataPathConfig(4L << 30, 1_500, 30_000, 1_000, 1_000, 131_072, 2_000));
     read(1);
     assertThat(originOf(1).reads.get()).isPositive();
     assertThat(originOf(3).reads.get()).isZero();

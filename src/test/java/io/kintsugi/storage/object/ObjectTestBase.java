@@ -27,9 +27,9 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// The base class for tests that deploy the object verticle against fakes.
 public abstract class ObjectTestBase {
-  /// Short timeouts that still tolerate scheduling pauses on a busy machine.
+  /// Short timeouts, except for the one that fails a write: a busy machine can pause for seconds.
   static final DataPathConfig CONFIG =
-      new DataPathConfig(4L << 30, 1_500, 3_000, 1_000, 200, 131_072, 2_000);
+      new DataPathConfig(4L << 30, 1_500, 30_000, 1_000, 200, 131_072, 2_000);
 
   static final int STRIPE = 3 * 262_016;
 

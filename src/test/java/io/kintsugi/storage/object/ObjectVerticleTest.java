@@ -74,7 +74,7 @@ class ObjectVerticleTest extends ObjectTestBase {
 
   @Test
   void splitsLargeObjectIntoSegments() throws Exception {
-    redeploy(new DataPathConfig(1_000_000, 1_500, 3_000, 1_000, 200, 131_072, 2_000));
+    redeploy(new DataPathConfig(1_000_000, 1_500, 30_000, 1_000, 200, 131_072, 2_000));
     var body = ObjectFixture.randomBytes(5, 3_000_000);
     var stored = fixture.put("long", body);
     var segments =

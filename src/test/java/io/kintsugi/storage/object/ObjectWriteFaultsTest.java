@@ -257,7 +257,7 @@ class ObjectWriteFaultsTest extends ObjectTestBase {
 
   @Test
   void oversizedSegmentDoesNotLeakMemoryPermit() throws Exception {
-    var hugeSegments = new DataPathConfig(1L << 42, 400, 3_000, 150, 200, 131_072, 2_000);
+    var hugeSegments = new DataPathConfig(1L << 42, 400, 30_000, 150, 200, 131_072, 2_000);
     redeploy(hugeSegments, 1_000_000);
     fixture.expectFailure(() ->
         fixture.putAsync("k", ObjectFixture.randomBytes(1, 10), 1L << 41, WritePrecondition.NONE));

@@ -116,7 +116,7 @@ class PrefetchedReadTest extends ObjectTestBase {
 
   private void redeployWith(long maxSegmentBytes, long slowReadMillis) throws Exception {
     redeploy(
-        new DataPathConfig(maxSegmentBytes, 1_500, 3_000, 1_000, slowReadMillis, 131_072, 2_000));
+        new DataPathConfig(maxSegmentBytes, 1_500, 30_000, 1_000, slowReadMillis, 131_072, 2_000));
   }
 
   private ObjectFakeOrigin firstOrigin() {

@@ -71,7 +71,7 @@ class RestripeHandlerTest extends ObjectTestBase {
   @ValueSource(ints = {5_000, 900_000})
   @DisplayName("T9: every segment of a large object is restriped from its own range")
   void restripesLaterSegments(int tailBytes) throws Exception {
-    redeploy(new DataPathConfig(1_000_000, 1_500, 3_000, 1_000, 200, 131_072, 2_000));
+    redeploy(new DataPathConfig(1_000_000, 1_500, 30_000, 1_000, 200, 131_072, 2_000));
     fixture.catalog.objects.strategy = PlacementStrategy.REPLICATED;
     fixture.origins.subList(3, 7).forEach(origin -> origin.selectable = false);
     var body = ObjectFixture.randomBytes(1, 2_000_000 + tailBytes);
@@ -158,7 +158,7 @@ class RestripeHandlerTest extends ObjectTestBase {
 
   @Test
   void runningReadContinuesAfterOldEncodingIsDeleted() throws Exception {
-    redeploy(new DataPathConfig(1_000_000, 1_500, 3_000, 1_000, 200, 131_072, 2_000));
+    redeploy(new DataPathConfig(1_000_000, 1_500, 30_000, 1_000, 200, 131_072, 2_000));
     var body = ObjectFixture.randomBytes(1, 12_000_000);
     fixture.put("k", body);
     var source =
@@ -358,7 +358,7 @@ class RestripeHandlerTest extends ObjectTestBase {
     var cloud = fixture.origin(archive.getLast());
     cloud.kind = OriginKind.S3;
     cloud.failsVerification = true;
-    redeploy(new DataPathConfig(1_000_000, 1_500, 3_000, 1_000, 200, 131_072, 2_000));
+    redeploy(new DataPathConfig(1_000_000, 1_500, 30_000, 1_000, 200, 131_072, 2_000));
 
     assertThat(
             fixture

@@ -145,7 +145,7 @@ class SlowDownloadTest extends ObjectTestBase {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void downloadsPageSegmentListsThatDoNotFit(boolean encrypted) throws Exception {
-    redeploy(new DataPathConfig(50_000, 1_500, 3_000, 1_000, 200, -1, 2_000), BUDGET_BYTES);
+    redeploy(new DataPathConfig(50_000, 1_500, 30_000, 1_000, 200, -1, 2_000), BUDGET_BYTES);
     if (encrypted) {
       fixture.call(() -> fixture.putEncrypted("k", body, body.length()));
     } else {

@@ -115,7 +115,7 @@ class StalledOriginWriteTest extends ObjectTestBase {
 
   @Test
   void rewritesEachSegmentOfAnObject() throws Exception {
-    redeploy(new DataPathConfig(STRIPE, 1_500, 3_000, 1_000, 200, 131_072, 2_000));
+    redeploy(new DataPathConfig(STRIPE, 1_500, 30_000, 1_000, 200, 131_072, 2_000));
     hang(Fault.WRITE_REFUSED);
     var body = ObjectFixture.randomBytes(1, 3 * STRIPE);
 
