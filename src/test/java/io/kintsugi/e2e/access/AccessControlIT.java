@@ -1142,6 +1142,7 @@ class AccessControlIT {
 
   @Test
   @Order(Order.DEFAULT + 2)
+  @Tag("long")
   void administratorCanRebuildTheCatalogAfterTheDatabaseIsLost() throws Exception {
     var lostToken = createToken(new JsonObject()).getString("token");
     var key = createKey("private=read");

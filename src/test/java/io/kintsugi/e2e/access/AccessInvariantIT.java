@@ -34,7 +34,7 @@ class AccessInvariantIT {
   private static final boolean LONG = Boolean.getBoolean("kintsugi.long");
   private static final int SHOWN_VIOLATIONS = 8;
 
-  /// Those that need a second site, and variants of operations that always run.
+  /// Those that need a second site, and those that resemble an operation that always runs.
   private static final Set<AccessOperation> LONG_OPERATIONS =
       EnumSet.of(
           AccessOperation.REPLICATE,
@@ -45,12 +45,16 @@ class AccessInvariantIT {
           AccessOperation.RESTORE_FROM_REPLICA,
           AccessOperation.REJOIN,
           AccessOperation.REPLICATE_RENAMES,
+          AccessOperation.COPY_ONTO_ITSELF,
           AccessOperation.COPY_TO_ANOTHER_KEY,
           AccessOperation.COPY_IN_PARTS,
           AccessOperation.REBUILD_AFTER_RENAMES,
           AccessOperation.MOVE_OBJECTS,
           AccessOperation.RESTORE_BUCKET_UNDER_ANOTHER_NAME,
+          AccessOperation.RESTORE_BUCKET,
           AccessOperation.BLOCK_PUBLIC_ACCESS,
+          AccessOperation.TIGHTEN_SETTINGS,
+          AccessOperation.CHANGE_DIRECTORY,
           AccessOperation.REUSE_GROUP_AND_POLICY_NAMES,
           AccessOperation.RELOAD);
 

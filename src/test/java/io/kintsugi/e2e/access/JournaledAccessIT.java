@@ -20,6 +20,7 @@ import java.sql.SQLException;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -94,6 +95,7 @@ class JournaledAccessIT {
   }
 
   @Test
+  @Tag("long")
   void foundingPrintsTheInitialCredentialsAndEndsTheTemporaryToken(@TempDir Path temp)
       throws Exception {
     try (var cluster = new RunningCluster(temp, database)) {

@@ -29,6 +29,7 @@ import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 
 /// Manages users, keys, imports and notification targets in the dashboard, and reads the audit log.
+@Tag("long")
 class AdministrationDashboardIT extends DashboardFixture {
   private static final String PASSWORD = "correct horse battery";
   private static final String AWKWARD_SECRET = "it's $(a) `secret` \"\\!";
@@ -340,7 +341,6 @@ class AdministrationDashboardIT extends DashboardFixture {
   }
 
   @Test
-  @Tag("long")
   void administratorIsWarnedBeforeLeavingTheGroupThatMakesThemOne() {
     admin("POST", "/api/v1/users", "{\"name\": \"bob\"}");
     admin(
@@ -365,7 +365,6 @@ class AdministrationDashboardIT extends DashboardFixture {
   }
 
   @Test
-  @Tag("long")
   void minioArchiveIsImportedOnlyAfterItsDryRun() throws Exception {
     var archive =
         Files.write(temp.resolve("iam.zip"), MinioIamFixture.zip(MinioIamFixture.files()));
@@ -383,7 +382,6 @@ class AdministrationDashboardIT extends DashboardFixture {
   }
 
   @Test
-  @Tag("long")
   void settingsWorkWithRealClientsAndTheDefaultCertificate() throws Exception {
     try (var secure =
         RunningNode.start(temp.resolve("tls"), "serve", "--listen=127.0.0.1", "--origins=4")) {

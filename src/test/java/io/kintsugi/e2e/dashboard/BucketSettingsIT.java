@@ -17,6 +17,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.openqa.selenium.By;
 import org.openqa.selenium.Keys;
@@ -28,6 +29,7 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 
 /// Tests the settings of buckets and trees in the dashboard and the REST API, against what S3
 /// clients see and do.
+@Tag("long")
 class BucketSettingsIT extends DashboardFixture {
   private static final String BUCKETS = "/api/v1/buckets/";
 

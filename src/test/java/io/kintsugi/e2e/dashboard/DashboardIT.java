@@ -200,6 +200,7 @@ class DashboardIT extends DashboardFixture {
   }
 
   @Test
+  @Tag("long")
   void expiryRuleIsPreviewedSavedAndApplied() throws Exception {
     var content = "/api/v1/buckets/logs/content?key=";
     var policy = "/admin/policy/retention/buckets/logs";
@@ -655,6 +656,7 @@ class DashboardIT extends DashboardFixture {
 
   @Test
   @Order(LAST - 2)
+  @Tag("long")
   void reconnectsAfterRestart() throws Exception {
     open("");
     browser

@@ -30,6 +30,7 @@ import org.openqa.selenium.interactions.Actions;
 
 /// Tests the charts, the query page, and the rules, silences and channels of alerts (F7).
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@Tag("long")
 class DashboardMonitoringIT extends DashboardFixture {
   private static final String API = "/api/v1/monitoring";
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -373,7 +374,6 @@ class DashboardMonitoringIT extends DashboardFixture {
   }
 
   @Test
-  @Tag("long")
   void mailChannelKeepsItsPasswordUntilTheLoginIsCleared() {
     var path = API + "/channels/mail";
     open("alerts?tab=channels");
@@ -447,7 +447,6 @@ class DashboardMonitoringIT extends DashboardFixture {
   }
 
   @Test
-  @Tag("long")
   void silenceIsCreatedAndEnded() {
     open("alerts?tab=silences");
     browser.click("Create silence");

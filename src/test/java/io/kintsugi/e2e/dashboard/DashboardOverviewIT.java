@@ -25,6 +25,7 @@ import org.openqa.selenium.Keys;
 /// Tests the overview's verdict, and the controls of tasks, origins and the pool, and what all
 /// tables and dialogs share.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@Tag("long")
 class DashboardOverviewIT extends DashboardFixture {
   /// The inputs of the overview for a healthy system. The statements at `CHANGE` change its
   /// responses `d` or, to make one fail, its inputs `i`.
@@ -480,7 +481,6 @@ class DashboardOverviewIT extends DashboardFixture {
   }
 
   @Test
-  @Tag("long")
   void poolIsConfiguredAndPlanned() {
     open("origins?tab=pool");
     browser.select("strategy", "Least used first");

@@ -32,6 +32,7 @@ import org.openqa.selenium.Keys;
 
 /// Tests the uploads of the dashboard and its System page, which share a node to save its start.
 @ExtendWith(NodeLogs.class)
+@Tag("long")
 class DashboardUploadAndSystemIT extends DashboardFixture {
   private static final String BUCKET = "/api/v1/buckets/files";
   private static final String SECOND_PART = "/parts/2";
@@ -146,7 +147,6 @@ class DashboardUploadAndSystemIT extends DashboardFixture {
   }
 
   @Test
-  @Tag("long")
   void lostResponseToTheCompletionInATreeIsNoError() throws IOException {
     open("buckets?tree=album");
     browser.awaitText("h1", "album");
@@ -180,7 +180,6 @@ class DashboardUploadAndSystemIT extends DashboardFixture {
   }
 
   @Test
-  @Tag("long")
   void fileThatChangesWhileItIsReadIsNotStored() throws IOException {
     var file = startStuckUpload("changed");
     Files.setLastModifiedTime(file, FileTime.from(Instant.EPOCH.plusSeconds(60)));
@@ -233,7 +232,6 @@ class DashboardUploadAndSystemIT extends DashboardFixture {
     browser.driver().findElement(By.cssSelector("dialog .btn-close")).click();
   }
 
-  @Tag("long")
   @ParameterizedTest
   @ValueSource(
       strings = {"shard.started", "part.committed", "upload.committing", "upload.committed"})
@@ -324,7 +322,6 @@ class DashboardUploadAndSystemIT extends DashboardFixture {
   }
 
   @Test
-  @Tag("long")
   void rebuildOfTheCatalogCanBeTestedAndRun() {
     admin("PUT", BUCKET + "/content?key=kept", "kept");
     open("system");

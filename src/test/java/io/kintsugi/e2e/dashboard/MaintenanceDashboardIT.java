@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.util.Random;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.openqa.selenium.By;
@@ -19,6 +20,7 @@ import org.openqa.selenium.Keys;
 
 /// Checks that the pages for policies, expiry rules, drains and repairs say what is true.
 @ExtendWith(SimulatedHardware.class)
+@Tag("long")
 class MaintenanceDashboardIT extends DashboardFixture {
   private static final String SCAN_POLICY = "/admin/policy/scan";
   private static final String RULES = "/admin/policy/retention/buckets/logs";

@@ -154,6 +154,7 @@ class ObjectBrowserIT extends DashboardFixture {
   }
 
   @Test
+  @Tag("long")
   void usageAddsUpAllPagesAndShowsOnlyWhatTheCallerMayList() throws Exception {
     var base = "/api/v1/buckets/filled";
     admin("PUT", base, json("{'soft_delete':'1d'}"));
@@ -561,6 +562,7 @@ class ObjectBrowserIT extends DashboardFixture {
   }
 
   @Test
+  @Tag("long")
   void deletedObjectIsRestoredSharedTaggedAndLocked() {
     putVersion("papers/will", "the content");
     admin("DELETE", VAULT + "/content?key=papers/will", null);
@@ -742,6 +744,7 @@ class ObjectBrowserIT extends DashboardFixture {
   }
 
   @Test
+  @Tag("long")
   void deletedBucketComesBackWithItsOldVersionsInOneStep() {
     var base = "/api/v1/buckets/ledger";
     admin("PUT", base, json("{'soft_delete':'7d','versioning':'Enabled'}"));
@@ -764,6 +767,7 @@ class ObjectBrowserIT extends DashboardFixture {
   }
 
   @Test
+  @Tag("long")
   void burstIsBrowsedPreviewedSearchedAndUndone() {
     var base = "/api/v1/buckets/notes";
     admin("POST", base, json("{'encryption':true}"));

@@ -36,6 +36,7 @@ import software.amazon.awssdk.core.exception.SdkException;
 /// PostgreSQL's clock is authoritative, so a jump is simulated by shifting all stored timestamps
 /// the opposite way. The change log is excluded because it is not ordered by time.
 @ExtendWith(NodeLogs.class)
+@Tag("long")
 class ClockSkewIT {
   private static final String BUCKET = "timeless";
   private static final int FILE_BYTES = 1_700_000;
@@ -59,7 +60,6 @@ class ClockSkewIT {
   }
 
   @Test
-  @Tag("long")
   @DisplayName("T18: clock jumps cause no data loss and no early garbage collection")
   void clockJumpsCauseNoDataLossOrEarlyGc() throws Exception {
     Set<Path> garbage;

@@ -21,6 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// Tests that shards on an origin that stays down are rebuilt elsewhere, and that the extra copies
 /// are trimmed when it returns.
 @ExtendWith(NodeLogs.class)
+@Tag("long")
 class BackfillIT {
   private static final Duration TIMEOUT = OutageSimulator.TIMEOUT;
   private static final int LARGE_BYTES = 300_000;
@@ -117,7 +118,6 @@ class BackfillIT {
 
   @Test
   @DisplayName("Shards of an out origin are rebuilt even if it can still read them")
-  @Tag("long")
   void backfillsUnhealthyOriginThatStillReads() throws Exception {
     var rest = node.rest();
     var health = "/api/v1/origins/disk-3/health";

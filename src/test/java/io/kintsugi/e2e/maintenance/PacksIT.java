@@ -32,6 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// A7, G2).
 @ExtendWith(NodeLogs.class)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@Tag("long")
 class PacksIT {
   private static final String BUCKET = "small";
   private static final int OBJECTS = Boolean.getBoolean("kintsugi.long") ? 300 : 150;
@@ -169,7 +170,6 @@ class PacksIT {
 
   @Test
   @Order(3)
-  @Tag("long")
   void healsTruncatedPack() throws Exception {
     setAutoHeal(false);
     var pack = packs().getLast();

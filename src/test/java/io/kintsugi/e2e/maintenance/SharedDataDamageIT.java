@@ -19,12 +19,14 @@ import java.util.List;
 import org.assertj.core.api.ListAssert;
 import org.assertj.core.api.SoftAssertions;
 import org.awaitility.core.ThrowingRunnable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Damages the shards and the reference count of an object that has been renamed.
 @ExtendWith(NodeLogs.class)
+@Tag("long")
 class SharedDataDamageIT {
   private static final String BUCKET = "photos";
 

@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -86,6 +87,7 @@ class MinioAdminIT {
 
   /// Has the commands of the jobs in MinIO's and Bitnami's charts, which run after each upgrade.
   @Test
+  @Tag("long")
   void jobsOfTheHelmChartsRunToTheirEndTwice() throws Exception {
     Files.writeString(
         work.resolve("expiry.json"),
@@ -192,6 +194,7 @@ class MinioAdminIT {
   }
 
   @Test
+  @Tag("long")
   void webhookOfAnInitScriptReceivesEvents() throws Exception {
     try (var receiver = new WebhookReceiver()) {
       var set = "mc admin config set s notify_webhook:hook ";

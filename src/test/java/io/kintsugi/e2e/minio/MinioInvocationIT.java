@@ -248,6 +248,7 @@ class MinioInvocationIT {
   }
 
   @Test
+  @Tag("long")
   void storeLivesInItsVolumesAndSurvivesTheLossOfTheFirstAfterARotation() throws Exception {
     Files.createDirectories(work.resolve("data1/from-mkdir"));
     var secrets = Files.createDirectory(work.resolve("secrets"));

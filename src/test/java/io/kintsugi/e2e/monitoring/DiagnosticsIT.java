@@ -27,6 +27,7 @@ import java.util.zip.CRC32C;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -34,6 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// Tests what the operator learns about damage, tasks and devices.
 @ExtendWith(NodeLogs.class)
 @ExpectedErrors("ERROR: refused")
+@Tag("long")
 class DiagnosticsIT {
   private static final Duration TIMEOUT = Duration.ofSeconds(90);
 

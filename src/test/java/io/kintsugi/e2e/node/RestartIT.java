@@ -81,6 +81,7 @@ class RestartIT {
   }
 
   @Test
+  @Tag("long")
   void sigtermStopsQuicklyAndKeepsData() throws Exception {
     var body = NodeS3Client.randomBytes(1, 2_000_000);
     try (var store = new NodeS3Client(node.s3Url())) {
@@ -327,6 +328,7 @@ class RestartIT {
   }
 
   @Test
+  @Tag("long")
   void reportsPortInUse() throws Exception {
     var fresh = scratchDir.resolve("data");
     TestPostgres.installTemplate(fresh);

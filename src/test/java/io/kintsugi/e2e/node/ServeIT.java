@@ -31,6 +31,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
@@ -173,6 +174,7 @@ class ServeIT {
 
   @Test
   @Order(2)
+  @Tag("long")
   void resticBacksUpOverHttpsWithAKeyLimitedToOneBucket() throws Exception {
     cli("buckets", "add", "backups");
     cli("buckets", "add", "other");
@@ -400,6 +402,7 @@ class ServeIT {
 
   @Test
   @Order(9)
+  @Tag("long")
   void refusesToStartWithoutDisksOrWithAnotherClusterKey() throws Exception {
     server.stop();
     var noDisks = release.run(Map.of(), "serve", "--data", "data");

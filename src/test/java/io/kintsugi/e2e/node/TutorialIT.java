@@ -13,11 +13,13 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Runs the commands of `docs/tutorial.md` in one shell, with the release archive in place of the
 /// installation step, and compares their output with the page.
+@Tag("long")
 class TutorialIT {
   /// A block of commands, and the block of output that directly follows it, if any.
   private static final Pattern STEP =

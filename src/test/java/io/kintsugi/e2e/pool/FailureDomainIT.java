@@ -133,6 +133,7 @@ class FailureDomainIT {
   }
 
   @Test
+  @Tag("long")
   void clusterOnOneDiskWorksButIsNotCalledSafe() throws Exception {
     try (var cluster =
         new RunningCluster(temp)

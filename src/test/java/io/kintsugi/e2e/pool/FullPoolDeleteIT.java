@@ -33,6 +33,7 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 
 /// Tests that deleting objects frees space on full file systems, with the default grace periods.
 @ExtendWith(NodeLogs.class)
+@Tag("long")
 class FullPoolDeleteIT {
   private static final String BUCKET = "full";
   private static final int DISKS = 4;
@@ -92,7 +93,6 @@ class FullPoolDeleteIT {
   }
 
   @Test
-  @Tag("long")
   void deleteFreesSpaceAfterRestartWithNoFreeBytes() throws Exception {
     try (var store = new NodeS3Client(node.s3Url())) {
       assertThat(tryPut(store, "large", 4 * LARGE_BYTES)).isTrue();
@@ -112,7 +112,6 @@ class FullPoolDeleteIT {
   }
 
   @Test
-  @Tag("long")
   void concurrentWritesLeaveReserveFree() throws Exception {
     fillDisks(RESERVE_BYTES + LARGE_BYTES);
     try (var store = new NodeS3Client(node.s3Url());
@@ -130,7 +129,6 @@ class FullPoolDeleteIT {
   }
 
   @Test
-  @Tag("long")
   void readOfCollectedObjectIsAbortedWithoutReportingDamage() throws Exception {
     try (var store = new NodeS3Client(node.s3Url())) {
       var expected = putMultipart(store, "parts", 10);

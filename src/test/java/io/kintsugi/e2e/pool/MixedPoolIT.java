@@ -32,6 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// Runs the pool of the guide to mixed storage: two unequal disks, an SMB share and a slow S3
 /// server behind a proxy that counts requests.
 @ExtendWith({NodeLogs.class, SimulatedHardware.class})
+@Tag("long")
 class MixedPoolIT {
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
   private static final String BUCKET = "photos";
@@ -148,7 +149,6 @@ class MixedPoolIT {
   }
 
   @Test
-  @Tag("long")
   void survivesTheLossOfEachOriginAndOfBothDisks() throws Exception {
     put("large", 3, LARGE_BYTES);
     put("small", 10, SMALL_BYTES);
@@ -179,7 +179,6 @@ class MixedPoolIT {
   }
 
   @Test
-  @Tag("long")
   void backlogIsBoundedIsNoDamageAndOutlastsACrashAndARebuild() throws Exception {
     setUploading(false);
     put("large", 2, LARGE_BYTES);
@@ -227,7 +226,6 @@ class MixedPoolIT {
   }
 
   @Test
-  @Tag("long")
   void uploadsOutlastACrashAtEachStep() throws Exception {
     setUploading(false);
     put("small", 60, SMALL_BYTES);
@@ -251,7 +249,6 @@ class MixedPoolIT {
   }
 
   @Test
-  @Tag("long")
   void restripesAndDrainsDoNotReadTheCloudAndNoSpareIsGivenUpWithoutRequest() throws Exception {
     put("large", 2, LARGE_BYTES);
     awaitUploaded();

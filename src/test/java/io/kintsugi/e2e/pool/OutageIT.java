@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -22,6 +23,7 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 /// Takes two and then three of eight origins offline (T9). When they return, their stale shards
 /// must not resurrect overwritten or deleted objects (T12).
 @ExtendWith(NodeLogs.class)
+@Tag("long")
 class OutageIT {
   private static final int BYTES = 2_500_000;
   private static final String BUCKET = "steady";

@@ -22,6 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// Shrinks the pool, changes layouts and swaps disks on a real node.
 @ExtendWith(NodeLogs.class)
+@Tag("long")
 class PoolReshapeIT {
   private static final String BUCKET = "moving";
   private static final List<Integer> SIZES = List.of(0, 9_000, 300_000, 2_000_000);
@@ -105,7 +106,6 @@ class PoolReshapeIT {
   }
 
   @Test
-  @Tag("long")
   void narrowerLayoutRestoresRedundancyAfterDiskIsLost() throws Exception {
     node.rest().delete(origin(1) + "?force=true");
     eventually(() ->
@@ -118,7 +118,6 @@ class PoolReshapeIT {
   }
 
   @Test
-  @Tag("long")
   void layoutChangeResumesAfterCrash() throws Exception {
     node.terminate();
     assertThat(node.restartWithCrashPoint(CrashPoint.SHARD_DURABLE.externalName() + ":3")).isTrue();
@@ -133,7 +132,6 @@ class PoolReshapeIT {
   }
 
   @Test
-  @Tag("long")
   void nodeStartsWithEveryDiskAtAnotherPath() throws Exception {
     node.terminate();
     for (int i = 1; i <= 8; i++) {

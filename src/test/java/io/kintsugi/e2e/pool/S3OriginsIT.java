@@ -19,6 +19,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -28,6 +29,7 @@ import software.amazon.awssdk.core.sync.RequestBody;
 
 /// Tests a node with six local and two S3 origins (B1).
 @ExtendWith({NodeLogs.class, SimulatedHardware.class})
+@Tag("long")
 class S3OriginsIT {
   private static final String BUCKET = "mixed";
   private static final int LARGE_BYTES = 1_700_000;

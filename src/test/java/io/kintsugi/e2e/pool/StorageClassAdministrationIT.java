@@ -37,6 +37,7 @@ import org.junit.jupiter.api.io.TempDir;
 @ExtendWith({NodeLogs.class, SimulatedHardware.class})
 @ExpectedErrors("During originDoesNotInheritTheClassOfAFailedAttempt")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@Tag("long")
 class StorageClassAdministrationIT {
   private static final byte[] CONTENT = NodeS3Client.randomBytes(1, 400_000);
   private static final String CLASSES = "/api/v1/storage-classes";
@@ -304,7 +305,6 @@ class StorageClassAdministrationIT {
   }
 
   @Test
-  @Tag("long")
   @Order(Order.DEFAULT + 5)
   void refusedChangeInTheFileDoesNotKeepTheNodeDown() throws Exception {
     node.terminate();

@@ -39,6 +39,7 @@ import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 
 /// Tests `kintsugi recover` on copies of the disks of one store, whose data directory is gone (G1).
 @ExtendWith({NodeLogs.class, SimulatedHardware.class})
+@Tag("long")
 class RecoverIT {
   private static final List<String> DISKS = List.of("a", "b", "c", "d");
   private static final String SECRET = "a-secret-for-recovery";
@@ -114,7 +115,6 @@ class RecoverIT {
   }
 
   @Test
-  @Tag("long")
   void everyInterruptionIsResumedEvenIfDisksMoveAgain() throws Exception {
     var before = hashDisks();
     var arguments = withKey(mounts("a", "b", "c", "d"));
@@ -152,7 +152,6 @@ class RecoverIT {
   }
 
   @Test
-  @Tag("long")
   void attemptsToServeDoNotSpoilTheRecovery() throws Exception {
     var before = hashDisks();
     TestPostgres.installTemplate(data);
@@ -170,7 +169,6 @@ class RecoverIT {
   }
 
   @Test
-  @Tag("long")
   void recoveryNeedsNoSuperuserOfAnExternalDatabase() throws Exception {
     var arguments = mounts("a", "b", "c", "d");
     arguments.addAll(List.of("--postgres", TestPostgres.freshDatabaseOfOrdinaryRole().revealUri()));
@@ -189,7 +187,6 @@ class RecoverIT {
   }
 
   @Test
-  @Tag("long")
   void recoversFromRemoteOriginsIntoExternalDatabase() throws Exception {
     try (var ssh = SshServer.start(Files.createDirectory(root.resolve("ssh")))) {
       var toml = new StringBuilder();
@@ -272,7 +269,6 @@ class RecoverIT {
   }
 
   @Test
-  @Tag("long")
   void acceptedGapReportsUnreadableObjects() throws Exception {
     var holder =
         DISKS.stream()
@@ -295,7 +291,6 @@ class RecoverIT {
   }
 
   @Test
-  @Tag("long")
   void configurationFileWorksWithShuffledAndEmptyMountPoints() throws Exception {
     Files.move(root.resolve("mount-b"), root.resolve("lost"));
     Files.move(root.resolve("mount-a"), root.resolve("mount-b"));

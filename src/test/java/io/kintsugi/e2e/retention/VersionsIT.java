@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -212,6 +213,7 @@ class VersionsIT {
   }
 
   @Test
+  @Tag("long")
   void awsCliListsOverwrittenAndDeletedVersions() throws Exception {
     var clients = new ExternalS3Clients(node, workDir);
     var target = List.of("--bucket", "cli-versions", "--key", "a b");

@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// Tests overwriting and deleting a key that has different files on two origins. The file that
 /// clients never saw must be quarantined instead of destroyed (B2).
 @ExtendWith(NodeLogs.class)
+@Tag("long")
 class TreeConflictIT {
   private static final String BUCKET = "photos";
   private static final String TREE = "/api/v1/trees/" + BUCKET;

@@ -18,6 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// Runs the driver conformance suite (B1) against S3Proxy, which verifies signatures and follows S3
 /// closely.
+@Tag("long")
 class S3ProxyDriverIT extends DriverConformance {
   private static final AtomicInteger ROOTS = new AtomicInteger();
   @TempDir private static Path directory;
@@ -72,7 +73,6 @@ class S3ProxyDriverIT extends DriverConformance {
 
   /// Objects above 512 MiB are copied in parts.
   @Test
-  @Tag("long")
   void movesLargeObjectWithMultipartCopy() throws Exception {
     driver.createRoot();
     long size = Boolean.getBoolean("kintsugi.long") ? 5L << 30 : 700L << 20;
