@@ -5,15 +5,19 @@ import io.kintsugi.common.config.StartupException;
 import io.kintsugi.common.filesystem.MountCheck;
 import io.kintsugi.common.filesystem.OwnerOnlyFiles;
 import io.kintsugi.common.host.HostEnvironment;
+import io.kintsugi.common.placement.OriginHardware;
 import io.kintsugi.core.format.OriginMarker;
 import io.kintsugi.node.ClusterKeyCopy;
+import io.kintsugi.storage.origin.config.HardwareLookup;
 import io.kintsugi.tool.recover.VolumeIdAssignment.Claim;
 import io.kintsugi.tool.recover.VolumeIdAssignment.Holding;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Collections;
 import java.util.Comparator;
+import java.util.List;
 import java.util.stream.Stream;
 
 /// One directory on the command line of `kintsugi server`. All methods block.
@@ -57,6 +61,19 @@ record ServerVolume(Path root, Claim claim) {
 
   boolean hasMarker() {
     return claim.holding() == Holding.MARKER;
+  }
+
+  /// Returns true if the disks of either volume cannot be found.
+  boolean sharesDiskWith(ServerVolume other) {
+    try {
+      return !Collections.disjoint(findHardware(), other.findHardware());
+    } catch (IOException _) {
+      return true;
+    }
+  }
+
+  private List<String> findHardware() throws IOException {
+    return OriginHardware.knownPartsOf(HardwareLookup.ofDirectory(root));
   }
 
   Path store() {

@@ -21,6 +21,7 @@ import org.slf4j.LoggerFactory;
 /// The key files are wrapped with a key that is derived from the password. The volume with the data
 /// directory has that wrapping key, encrypted once with the random secret of each *other* volume. A
 /// secret never leaves its volume, so no volume has both halves, wherever the data directory moves.
+/// Nor does a disk, unless it holds the whole store.
 ///
 /// Nothing depends on these files: without them, a changed password needs the previous one.
 record WrappingKeyEscrow(List<ServerVolume> volumes, RootPasswords passwords) {
@@ -47,11 +48,14 @@ record WrappingKeyEscrow(List<ServerVolume> volumes, RootPasswords passwords) {
     var derivation = passwords.prepareWrapping();
     var wrappingKey = passwords.wrappingKey(derivation);
     var lines = new StringBuilder();
+    var onOtherDisks = volumes.stream().filter(volume -> !volume.sharesDiskWith(home)).toList();
     for (var volume : volumes) {
       try {
         if (!volume.equals(home)) {
-          var secret = readOrCreateSecret(volume, home);
-          lines.append(WrappedClusterKey.wrap(wrappingKey, derivation, secret).encode() + "\n");
+          if (onOtherDisks.isEmpty() || onOtherDisks.contains(volume)) {
+            var secret = readOrCreateSecret(volume, home);
+            lines.append(WrappedClusterKey.wrap(wrappingKey, derivation, secret).encode() + "\n");
+          }
           Files.deleteIfExists(volume.store().resolve(ESCROW_FILE));
         }
       } catch (IOException e) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.common.config.RootPasswords;
+import io.kintsugi.common.filesystem.OwnerOnlyFiles;
 import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.KeyGenerations;
 import io.kintsugi.core.format.OriginMarker;
@@ -177,6 +178,23 @@ class VolumeLayoutTest {
     assertThatThrownBy(() -> startWith("first", "a")).hasMessageContaining("another root password");
     assertThat(startWith("second", "a").home().dataDirKeys(passwords).read())
         .containsExactly(oldKey, newKey);
+  }
+
+  @Test
+  void diskWithTwoOfTheVolumesDoesNotGiveTheKey() throws IOException {
+    createPlainDataDirectory();
+    startWith("first", "a", "b");
+    var otherDisk = Files.createTempDirectory(Path.of("/dev/shm"), "kintsugi-volume-");
+    try {
+      Files.createSymbolicLink(work.resolve("c"), otherDisk);
+      startWith("first", "a", "b", "c");
+
+      assertThatThrownBy(() -> startWith("guess", "a", "b")).hasMessageContaining("_OLD");
+      assertThat(startWith("second", "a", "b", "c").home().dataDirKeys(passwords).read())
+          .containsExactly(oldKey, newKey);
+    } finally {
+      OwnerOnlyFiles.deleteRecursively(otherDisk);
+    }
   }
 
   @Test
