@@ -111,7 +111,7 @@ public record TreeDurability(
 
   /// Returns the failure domain of each source, those of the largest domain first.
   private static List<String> listDomains(List<String> sources, List<OriginState> origins) {
-    var domains = FailureDomains.of(origins);
+    var domains = FailureDomains.assumingWorst(origins);
     return sources.stream()
         .sorted(
             Comparator.comparingInt((String id) -> -domains.countInDomainOf(id, sources))

@@ -47,6 +47,20 @@ public final class FailureDomains {
     return new FailureDomains(origins, labelOf);
   }
 
+  /// Also joins the origins that may share a disk. Reports use these, so that they promise no more
+  /// than is known.
+  public static FailureDomains assumingWorst(Collection<OriginState> origins) {
+    var domains = of(origins);
+    for (var origin : origins) {
+      if (OriginHardware.hasUnknownDisks(origin.hardware())) {
+        origins.stream()
+            .filter(other -> OriginHardware.mayShareDisks(origin.hardware(), other.hardware()))
+            .forEach(other -> domains.join(origin.domain(), other.domain()));
+      }
+    }
+    return domains;
+  }
+
   private void join(String label, String other) {
     var first = findRoot(label);
     var second = findRoot(other);

@@ -200,6 +200,16 @@ class CatalogTopologyIT {
   }
 
   @Test
+  void originsThatMayShareADiskCountOnce() {
+    putSegment();
+    IntStream.range(0, 16).forEach(i -> catalog.hardware.put("o" + i, "disk d" + i + " of n"));
+    assertTolerance(2, 0);
+
+    catalog.hardware.put("o0", "disk 0:9 of n, unknown disks of n");
+    assertTolerance(0, 0);
+  }
+
+  @Test
   void labelThatJoinsHealthyDisksConcentratesTheirShards() {
     putSegment();
 

@@ -3,6 +3,7 @@ package io.kintsugi.metadata.catalog.bucket;
 import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElseGet;
 
+import io.kintsugi.common.placement.FailureDomains;
 import io.kintsugi.common.placement.OriginRank;
 import io.kintsugi.common.placement.PoolTopology;
 import io.kintsugi.common.placement.StorageClasses;
@@ -141,10 +142,13 @@ final class DurabilityCalculation {
     writableIds = readable.stream().filter(OriginRank::acceptsShards).map(OriginState::id).toList();
     incarnations = new String[readable.size()];
     topology = PoolTopology.of(pool);
-    hasSeveralDomains = topology.countFailureDomains() > 1;
+    var domains = FailureDomains.assumingWorst(pool);
+    hasSeveralDomains =
+        topology.countFailureDomains() > 1
+            && domains.countDistinct(pool.stream().map(OriginState::id).toList()) > 1;
     allFlush = readable.stream().allMatch(OriginState::canFlush);
     byLabel = groupIfShared(readable.stream().map(OriginState::domain).toList());
-    byDomain = groupIfShared(readable.stream().map(topology.failureDomains()::nameOf).toList());
+    byDomain = groupIfShared(readable.stream().map(domains::nameOf).toList());
     byNode = groupBy(pool, OriginState::node);
     byZone = groupBy(pool, OriginState::zone);
   }
