@@ -153,6 +153,7 @@ final class SourceSettingsReader {
   private Future<?> readPolicy() {
     boolean anonymousOnly = minio.isDetected();
     var block = texts.getOrDefault(BucketDocumentKind.PUBLIC_ACCESS_BLOCK.storedName(), "");
+    boolean fromAws = source.product().startsWith("AmazonS3");
     return fetch("policy", null)
         .onSuccess(setting -> recordAnswer(BucketDocumentKind.POLICY, setting))
         .compose(setting -> {
@@ -160,24 +161,16 @@ final class SourceSettingsReader {
           return pass.env()
               .compute(() ->
                   text == null
-                      ? new PolicyTranslator.Translation(null, List.of())
-                      : translatePolicy(text, anonymousOnly, block));
+                      ? new SourcePolicy(null, block, List.of())
+                      : SourcePolicy.of(bucket, text, block, anonymousOnly, fromAws));
         })
         .onSuccess(result -> {
-          add(BucketDocumentKind.POLICY, result.policy(), result.omissions());
+          add(BucketDocumentKind.PUBLIC_ACCESS_BLOCK, result.block(), List.of());
+          add(BucketDocumentKind.POLICY, result.policy(), result.notes());
           if (result.policy() != null && pass.kind() == ImportStep.DRY_RUN) {
             minio.expectPolicy(bucket, result.policy());
           }
         });
-  }
-
-  private PolicyTranslator.Translation translatePolicy(
-      String text, boolean anonymousOnly, String block) {
-    var translated = PolicyTranslator.translate(bucket, text, anonymousOnly);
-    return !block.isEmpty()
-            && PublicAccessBlock.decode(block).has(PublicAccessBlock.Flag.RESTRICT_PUBLIC_BUCKETS)
-        ? PolicyTranslator.underRestriction(text, translated)
-        : translated;
   }
 
   private void recordAnswer(BucketDocumentKind kind, SourceBucket.Setting setting) {

@@ -1,5 +1,6 @@
 package io.kintsugi.storage.importer.pass;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -11,6 +12,7 @@ import io.kintsugi.storage.importer.TestVersions;
 import io.kintsugi.storage.importer.copy.DeletionHold;
 import io.kintsugi.storage.importer.copy.Removal;
 import java.time.Instant;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -110,6 +112,25 @@ class ImportDecisionsTest {
         .isEqualTo(new DeletionHold(DeletionHold.Reason.LARGE, 7, null, "a", decision));
     assertThat(JsonCodec.decode(JsonCodec.encodeToString(policy), DeletionPolicy.class))
         .isEqualTo(policy);
+  }
+
+  @Test
+  void publicPolicyFromAwsArrivesRestrictedBecauseTheAccountMayBlockIt() {
+    var open = requireNonNull(translate("Allow", "'*'", "").policy());
+    var office = ",'Condition':{'IpAddress':{'aws:SourceIp':'192.0.2.0/24'}}";
+    var limited = requireNonNull(translate("Allow", "'*'", office).policy());
+
+    var imported = SourcePolicy.of("data", open, "", false, true);
+
+    assertThat(imported.block()).isEqualTo("IgnorePublicAcls,RestrictPublicBuckets");
+    assertThat(imported.policy()).isEqualTo(open);
+    assertThat(imported.notes()).singleElement().asString().contains("put-public-access-block");
+    assertThat(SourcePolicy.of("data", open, "none", false, true).block())
+        .isEqualTo("RestrictPublicBuckets");
+    assertThat(SourcePolicy.of("data", open, "none", false, false))
+        .isEqualTo(new SourcePolicy(open, "none", List.of()));
+    assertThat(SourcePolicy.of("data", limited, "none", false, true))
+        .isEqualTo(new SourcePolicy(limited, "none", List.of()));
   }
 
   @Test
