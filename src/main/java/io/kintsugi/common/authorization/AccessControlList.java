@@ -1,9 +1,11 @@
 package io.kintsugi.common.authorization;
 
 import io.kintsugi.core.Pure;
+import java.util.Collection;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// The ACL of a bucket or an object version. It is stored as text, for example
 /// `AllUsers=READ,ann=FULL_CONTROL`.
@@ -80,6 +82,14 @@ public record AccessControlList(List<Entry> entries) {
     return isPublic()
         ? new AccessControlList(entries.stream().filter(entry -> !entry.isPublic()).toList())
         : this;
+  }
+
+  /// Leaves out the entries of these users. That of the owner stays, since it allows nothing.
+  public AccessControlList without(Collection<String> users, @Nullable String owner) {
+    return new AccessControlList(
+        entries.stream()
+            .filter(entry -> entry.grantee().equals(owner) || !users.contains(entry.grantee()))
+            .toList());
   }
 
   /// Returns the entries of either ACL that both allow. The owner's entries in this one remain.

@@ -36,6 +36,18 @@ public final class SiteAccessContract {
       new RpcMethod<>(
           "access.call.suspend-identities.v1", SuspendIdentities.class, EmptyResponse.class);
 
+  /// Returns the names of the users that a removed user has had before them.
+  public static final RpcMethod<ListReusedNames, ReusedNames> LIST_REUSED_NAMES =
+      new RpcMethod<>("access.call.list-reused-names.v1", ListReusedNames.class, ReusedNames.class);
+
+  public record ListReusedNames() {}
+
+  public record ReusedNames(List<String> users) {
+    public ReusedNames {
+      users = List.copyOf(users);
+    }
+  }
+
   public record SuspendIdentities() {}
 
   /// The request for a key.

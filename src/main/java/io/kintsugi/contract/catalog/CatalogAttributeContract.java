@@ -19,6 +19,11 @@ public final class CatalogAttributeContract {
       new RpcMethod<>(
           "catalog.call.find-user-reference.v1", FindUserReference.class, UserReference.class);
 
+  /// Takes from the names of removed users what a replica still has of them: entries in ACLs, and
+  /// buckets that are deleted or closed. Each call handles one page of the versions. Idempotent.
+  public static final RpcMethod<ClearUserNames, ClearedPage> CLEAR_USER_NAMES =
+      new RpcMethod<>("catalog.call.clear-user-names.v1", ClearUserNames.class, ClearedPage.class);
+
   /// Finds out whether an ACL makes some version in a bucket public.
   public static final RpcMethod<FindPublicObjects, PublicObjects> FIND_PUBLIC_OBJECTS =
       new RpcMethod<>(
@@ -194,6 +199,18 @@ public final class CatalogAttributeContract {
       List<Map<String, String>> formerTags) {}
 
   public record CopyTagsChecked(boolean lacksRestriction) {}
+
+  /// Asks for one page.
+  ///
+  /// @param after null for the first one
+  public record ClearUserNames(List<String> users, @Nullable String after) {
+    public ClearUserNames {
+      users = List.copyOf(users);
+    }
+  }
+
+  /// Where the next page starts; null if the names are clear.
+  public record ClearedPage(@Nullable String next) {}
 
   public record FindUserReference(String user) {}
 

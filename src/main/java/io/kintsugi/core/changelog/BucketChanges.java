@@ -39,6 +39,12 @@ public final class BucketChanges {
   /// Gives a name to the bucket that the change `deletedSeq` deleted.
   public record BucketRevived(long deletedSeq, String name) {}
 
+  /// Gives a bucket to the administrator if it is this user's. An ACL that the user owns is
+  /// removed.
+  ///
+  /// @param name `NAME~SEQ` for a deleted bucket
+  public record BucketDisowned(String name, String user) {}
+
   /// A document of a bucket or tree; a null `content` removes it.
   ///
   /// @param widens true if the change grants a right or lifts a restriction, and otherwise null

@@ -31,6 +31,7 @@ public enum ChangeKind {
   BUCKET_UPDATED(BucketSaved.class),
   BUCKET_DELETED(BucketDeleted.class),
   BUCKET_REVIVED(BucketChanges.BucketRevived.class),
+  BUCKET_DISOWNED(BucketChanges.BucketDisowned.class),
   OBJECT_COMMITTED(ObjectCommitted.class),
   DELETE_MARKER_ADDED(DeleteMarkerAdded.class),
   OBJECT_DELETED(VersionDeleted.class),

@@ -48,8 +48,11 @@ record IdentityTransaction(SqlConnection connection) {
 
   /// @param spelling the name as its creator wrote it, which policies see
   Future<?> insertUser(String name, String spelling) {
-    return insert(
-        "INSERT INTO app_user (name, permissions, spelling) VALUES ($1, '{}', $2)", name, spelling);
+    var noteReuse =
+        "INSERT INTO removed_identity SELECT 'user', name FROM used_user_name WHERE name = $1"
+            + " ON CONFLICT DO NOTHING";
+    var sql = "INSERT INTO app_user (name, permissions, spelling) VALUES ($1, '{}', $2)";
+    return query(noteReuse, name).compose(_ -> insert(sql, name, spelling));
   }
 
   Future<?> setPermissions(String user, List<Permission> permissions) {

@@ -121,6 +121,20 @@ record SharedIdentityRepository(
         .compose(_ -> audit(tx, "sendIdentity", sent));
   }
 
+  /// Returns the names of the plan's new users that other users have had here.
+  Future<List<String>> findReusedNames(IdentityTransaction tx, SharedIdentityPlan plan) {
+    return tx.query(
+            """
+            SELECT substr(id, 6) FROM unnest($1::text[]) id
+            UNION SELECT name FROM used_user_name r
+                   WHERE 'user/' || name = ANY ($2::text[])
+                     AND NOT EXISTS (SELECT FROM app_user u WHERE u.name = r.name)
+            """,
+            idsOf(plan.replaced()),
+            idsOf(plan.written()))
+        .map(rows -> rows.stream().map(row -> row.getString(0)).toList());
+  }
+
   Future<?> apply(IdentityTransaction tx, SharedIdentityPlan plan) {
     return SequentialFutures.forEach(plan.replaced(), each -> remove(tx, each))
         .compose(_ -> SequentialFutures.forEach(plan.written(), each -> write(tx, each)))

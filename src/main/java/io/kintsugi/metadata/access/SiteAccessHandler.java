@@ -15,10 +15,13 @@ import io.kintsugi.contract.access.SiteAccessContract;
 import io.kintsugi.contract.access.SiteAccessContract.ExportIdentities;
 import io.kintsugi.contract.access.SiteAccessContract.IdentitySet;
 import io.kintsugi.contract.access.SiteAccessContract.IssueSiteKey;
+import io.kintsugi.contract.access.SiteAccessContract.ReusedNames;
 import io.kintsugi.contract.access.SiteAccessContract.RevokeSiteKey;
 import io.kintsugi.contract.access.SiteAccessContract.SharedIdentity;
 import io.kintsugi.contract.access.SiteAccessContract.SiteKey;
 import io.kintsugi.contract.access.SiteAccessContract.SkippedIdentities;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.ClearUserNames;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.ListUserQuotas;
 import io.kintsugi.contract.catalog.CatalogContract.UserQuotaList;
@@ -26,6 +29,7 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.metadata.access.SharedIdentityPlan.StoredIdentity;
 import io.vertx.core.Future;
 import java.util.ArrayList;
@@ -33,9 +37,11 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 
 /// Handles the calls of [SiteAccessContract].
@@ -67,10 +73,17 @@ record SiteAccessHandler(
     bus.handle(
         SiteAccessContract.EXPORT_IDENTITIES,
         request -> exchanges.submit(() -> journal.write(() -> export(request))));
+    bus.handle(SiteAccessContract.LIST_REUSED_NAMES, _ -> listReusedNames());
     var apply = journal.journaled(handler.announced(this::apply));
     bus.handle(
         SiteAccessContract.APPLY_IDENTITIES,
         set -> exchanges.submit(() -> apply.apply(set)).eventually(index::refreshAllNodes));
+  }
+
+  private Future<ReusedNames> listReusedNames() {
+    return db.query(
+            "SELECT name FROM app_user JOIN removed_identity USING (name) WHERE kind = 'user'")
+        .map(rows -> new ReusedNames(rows.stream().map(row -> row.getString(0)).toList()));
   }
 
   /// The policy makes the key useless to a release that does not know site keys.
@@ -239,9 +252,42 @@ record SiteAccessHandler(
     return env.compute(() -> SharedIdentityPlan.requireValid(wanted))
         .compose(_ -> listQuotas())
         .compose(quotas ->
-            IdentityTransaction.run(
-                    db, tx -> store(tx, wanted, quotas).compose(plan -> revoke(tx, wanted, plan)))
-                .compose(stored -> setQuotas(stored, wanted, quotas)));
+            store(wanted, quotas, Set.of()).compose(stored -> setQuotas(stored, wanted, quotas)));
+  }
+
+  /// A user whose name was another's is stored only once the catalog has cleared that name, so a
+  /// crash in between repeats the clearing. That reads every version, and must hold no lock here.
+  private Future<StoredSet> store(IdentitySet wanted, UserQuotaList quotas, Set<String> cleared) {
+    var reused = new HashSet<>(cleared);
+    return IdentityTransaction.<Optional<StoredSet>>run(
+            db,
+            tx -> {
+              var ids = new HashSet<String>();
+              return plan(tx, wanted, quotas, ids)
+                  .compose(
+                      plan -> identities.findReusedNames(tx, plan).map(reused::addAll).map(plan))
+                  .compose(plan ->
+                      reused.equals(cleared)
+                          ? write(tx, plan, ids)
+                              .compose(_ -> revoke(tx, wanted, plan))
+                              .map(Optional::of)
+                          : Future.succeededFuture(Optional.empty()));
+            })
+        .compose(stored ->
+            stored.isPresent()
+                ? Future.succeededFuture(stored.get())
+                : clearNames(List.copyOf(reused)).compose(_ -> store(wanted, quotas, reused)));
+  }
+
+  private Future<?> clearNames(List<String> users) {
+    var next = new AtomicReference<ClearUserNames>(new ClearUserNames(users, null));
+    return SequentialFutures.repeat(() ->
+        env.bus()
+            .request(CatalogAttributeContract.CLEAR_USER_NAMES, requireNonNull(next.get()))
+            .map(page -> {
+              next.set(new ClearUserNames(users, page.next()));
+              return page.next() != null;
+            }));
   }
 
   private Future<StoredSet> revoke(
@@ -261,9 +307,9 @@ record SiteAccessHandler(
         .map(count -> new SkippedIdentities(notes, count));
   }
 
-  private Future<SharedIdentityPlan> store(
-      IdentityTransaction tx, IdentitySet wanted, UserQuotaList quotas) {
-    var ids = new HashSet<String>();
+  /// Decides what to change, and adds the ids of both sites' identities to `ids`.
+  private Future<SharedIdentityPlan> plan(
+      IdentityTransaction tx, IdentitySet wanted, UserQuotaList quotas, Set<String> ids) {
     wanted.identities().forEach(identity -> ids.add(identity.id()));
     return identities
         .read(tx, quotas)
@@ -276,16 +322,16 @@ record SiteAccessHandler(
               .compose(agreed ->
                   env.compute(() ->
                       SharedIdentityPlan.of(wanted, stored, agreed, issuer::isConfiguredKey)));
-        })
-        .compose(plan -> {
-          plan.removed().forEach(identity -> ids.remove(identity.id()));
-          return identities
-              .apply(tx, plan)
-              .compose(_ -> agreements().save(tx, plan.agreed()))
-              .compose(_ -> agreements().retain(tx, ids))
-              .compose(_ -> setSuspended(tx, false))
-              .map(plan);
         });
+  }
+
+  private Future<?> write(IdentityTransaction tx, SharedIdentityPlan plan, Set<String> ids) {
+    plan.removed().forEach(identity -> ids.remove(identity.id()));
+    return identities
+        .apply(tx, plan)
+        .compose(_ -> agreements().save(tx, plan.agreed()))
+        .compose(_ -> agreements().retain(tx, ids))
+        .compose(_ -> setSuspended(tx, false));
   }
 
   /// Returns the users that 1.0.0-rc.3 has received. It always gave them the primary's quota.

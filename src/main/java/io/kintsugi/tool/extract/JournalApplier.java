@@ -293,6 +293,7 @@ final class JournalApplier {
           BUCKET_DOCUMENT_SET,
           VERSION_ATTRIBUTES_SET,
           STORAGE_CLASS_ASSIGNED,
+          BUCKET_DISOWNED,
           ROW_CHANGED,
           UNKNOWN -> {}
       // Makes the compiler check that every kind is handled.

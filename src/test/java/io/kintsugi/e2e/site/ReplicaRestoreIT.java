@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertAll;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.common.checksum.Digests;
+import io.kintsugi.e2e.support.CommandRunner;
 import io.kintsugi.e2e.support.NodeDatabase;
 import io.kintsugi.e2e.support.NodeLogs;
 import io.kintsugi.e2e.support.NodeS3Client;
@@ -63,6 +64,7 @@ class ReplicaRestoreIT {
         this::restoreBucketThatItsApplicationHasCreatedAgain,
         this::restoreBucketThatWasRestoredHereBefore,
         this::restoreWhatIsStillHere,
+        this::restoreAfterTheNameOfAUserWasReused,
         this::restoreFromAPausedReplica,
         this::restoreToATimeWhenAnObjectCouldNotBeCopied,
         this::changeAccessBeforeTheReplicaFollowsAgain,
@@ -188,6 +190,40 @@ class ReplicaRestoreIT {
 
     assertThat(a.store().get("twice", "report")).isEqualTo(GOOD);
     assertReplicaFollowsAgain();
+  }
+
+  private void restoreAfterTheNameOfAUserWasReused() throws Exception {
+    a.store().createBucket("letters");
+    a.runCommand("users add eve");
+    administerUsers("add s dan first-secret");
+    a.s3()
+        .putObject(
+            r -> r.bucket("letters").key("for-dan").grantRead("id=dan,id=eve"),
+            RequestBody.fromBytes(GOOD));
+    var to = awaitReplica();
+    a.s3().deleteObject(r -> r.bucket("letters").key("for-dan"));
+    administerUsers("remove s dan");
+    administerUsers("add s dan second-secret");
+
+    assertThat(restore("letters --to " + to)).contains("done: 1 restored");
+
+    assertReplicaFollowsAgain();
+    for (var site : List.of(a, b)) {
+      assertThat(site.s3().getObjectAcl(r -> r.bucket("letters").key("for-dan")).grants())
+          .map(grant -> grant.grantee().id())
+          .contains("eve")
+          .doesNotContain("dan");
+    }
+  }
+
+  private void administerUsers(String arguments) throws Exception {
+    var login = "//%s:%s@".formatted(NodeS3Client.ACCESS_KEY, NodeS3Client.SECRET_KEY);
+    var result =
+        new CommandRunner(directory)
+            .withEnv("HOME", Files.createTempDirectory(directory, "mc").toString())
+            .withEnv("MC_HOST_s", a.node().s3Url().replace("//", login))
+            .run(("mc --insecure admin user " + arguments).split(" ", -1));
+    assertThat(result.exitCode()).as(result.output()).isZero();
   }
 
   private void restoreWhatIsStillHere() throws Exception {

@@ -96,6 +96,9 @@ import io.kintsugi.contract.access.SiteAccessContract.SharedIdentity;
 import io.kintsugi.contract.access.SiteAccessContract.SharedKey;
 import io.kintsugi.contract.access.SiteAccessContract.SharedUser;
 import io.kintsugi.contract.access.SiteAccessContract.SuspendIdentities;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.ClearUserNames;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.ClearedPage;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.ListUserQuotas;
 import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
@@ -156,6 +159,8 @@ class AccessVerticleIT {
   private static final Map<String, GrantLevel> GRANTS = Map.of("backups", GrantLevel.WRITE);
 
   private final Vertx vertx = Vertx.vertx();
+  private final List<String> clearedNames = new CopyOnWriteArrayList<>();
+  private volatile boolean clearingFails;
   private final TestBusClient client = TestBusClient.deploy(vertx);
   private final CatalogFenceStub catalog =
       client.create(() -> new CatalogFenceStub(client.env().bus()));
@@ -1915,6 +1920,45 @@ class AccessVerticleIT {
   }
 
   @Test
+  void newUserArrivesOnlyOnceTheCatalogHasClearedTheReusedName() throws SQLException {
+    recordQuotas();
+    becomeReplica();
+    var ann = sharedUser("ann").withIncarnation("first");
+    applyIdentities(List.of(ann, sharedUser("dan").withIncarnation("first")));
+    applyIdentities(List.of(ann));
+    assertThat(clearedNames).isEmpty();
+    var next =
+        List.of(
+            ann.withIncarnation("second"),
+            sharedUser("dan").withIncarnation("second"),
+            sharedUser("eve").withIncarnation("first"),
+            sharedKey("DAN", "dan", GRANTS));
+
+    clearingFails = true;
+    assertThatThrownBy(() -> applyIdentities(next)).hasMessageContaining("interrupted");
+    restart();
+    assertRefused("DAN");
+
+    clearingFails = false;
+    applyIdentities(next);
+    applyIdentities(next);
+    assertThat(clearedNames).containsExactlyInAnyOrder("ann", "dan");
+    assertThat(findKey("DAN").principal().user()).isEqualTo("dan");
+  }
+
+  /// Has two pages.
+  private Future<ClearedPage> clearNames(ClearUserNames request) {
+    if (request.after() == null) {
+      return Future.succeededFuture(new ClearedPage("second"));
+    }
+    if (clearingFails) {
+      return Future.failedFuture(KintsugiException.conflict("The clearing was interrupted"));
+    }
+    clearedNames.addAll(request.users());
+    return Future.succeededFuture(new ClearedPage(null));
+  }
+
+  @Test
   void replicaThatWouldMissARevocationLetsNoReceivedKeyIn() throws SQLException {
     recordQuotas();
     becomeReplica();
@@ -2126,6 +2170,7 @@ class AccessVerticleIT {
       var changes = new CopyOnWriteArrayList<SetUserQuota>();
       var stored = new HashMap<String, UserQuota>();
       var bus = client.env().bus();
+      bus.handle(CatalogAttributeContract.CLEAR_USER_NAMES, this::clearNames);
       bus.handle(
           CatalogContract.LIST_USER_QUOTAS, _ -> Future.succeededFuture(new UserQuotaList(stored)));
       bus.handle(

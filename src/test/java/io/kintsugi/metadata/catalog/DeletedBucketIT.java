@@ -10,8 +10,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kintsugi.common.sql.PgPoolFactory;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.ClearUserNames;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
@@ -42,6 +44,7 @@ import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.json.JsonObject;
 import java.sql.SQLException;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -175,6 +178,62 @@ class DeletedBucketIT {
     assertThat(catalog.call(BucketRestoreContract.RESTORE_PAGE, restore.id()).counts())
         .containsEntry(BucketRestoreContract.OLD_VERSIONS, 2L);
     assertReplayGivesTheSameRows();
+  }
+
+  @Test
+  void clearedNameKeepsNoGrantOrDeletedBucketAndReplaysToTheSameRows() throws SQLException {
+    var deny =
+        "{'Statement':[{'Effect':'Deny','Principal':{'AWS':'dan'},'Action':'s3:*','Resource':'arn:aws:s3:::books/*'}]}";
+    var owned = Map.of(BucketDocumentKind.ACL, "ann;ann=FULL_CONTROL");
+    var documents = new HashMap<>(owned);
+    documents.put(BucketDocumentKind.POLICY, deny.replace('\'', '"'));
+    catalog.call(CREATE_BUCKET, new CreateBucket("books", null, null, null, documents, "ann"));
+    catalog.call(CREATE_BUCKET, new CreateBucket("live", null, null, null, owned, "ann"));
+    var acl = Map.of("acl", "ann=FULL_CONTROL,dan=READ_ACP,jordan=READ");
+    for (var bucket : List.of("books", "live")) {
+      catalog.put(catalog.openSession(), bucket, "k");
+      catalog.call(
+          CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES,
+          new UpdateVersionAttributes(bucket, "k", null, List.of(), acl));
+    }
+    var key = new DeleteKey("k", null, WritePrecondition.NONE);
+    catalog.call(CatalogContract.DELETE_OBJECTS, new DeleteObjects("books", List.of(key)));
+    long seq = deleteBucket("books");
+
+    var request = new ClearUserNames(List.of("ann", "dan"), null);
+    for (int attempt = 0; attempt < 2; attempt++) {
+      assertThat(catalog.call(CatalogAttributeContract.CLEAR_USER_NAMES, request).next()).isNull();
+    }
+
+    assertThat(catalog.sql("SELECT count(*) FROM version WHERE attributes->>'acl' = 'jordan=READ'"))
+        .isEqualTo(2);
+    assertReplayGivesTheSameRows();
+    revive(seq, "books-old");
+    var stored =
+        catalog.call(
+            CatalogAttributeContract.GET_BUCKET_DOCUMENTS, new GetBucketDocuments("books-old"));
+    assertThat(stored.owner()).isEqualTo("admin");
+    assertThat(stored.documents().get(BucketDocumentKind.POLICY)).contains("Deny", "dan");
+    var quotas = catalog.call(CatalogContract.LIST_USER_QUOTAS, new ListUserQuotas("ann"));
+    assertThat(requireNonNull(quotas.users().get("ann")).buckets()).isOne();
+  }
+
+  @Test
+  void clearedNameLosesItsPlaceInClosedBuckets() {
+    for (var owner : List.of("ann", "bob")) {
+      var acl = Map.of(BucketDocumentKind.ACL, owner + ";ann=READ,bob=FULL_CONTROL");
+      catalog.call(CREATE_BUCKET, new CreateBucket("of-" + owner, null, null, null, acl, owner));
+    }
+    catalog.sql(
+        "INSERT INTO site_bucket (name, closed) VALUES ('of-ann', true), ('of-bob', true) RETURNING 1");
+
+    catalog.call(
+        CatalogAttributeContract.CLEAR_USER_NAMES, new ClearUserNames(List.of("ann"), null));
+
+    assertThat(catalog.sql("SELECT count(owner) FROM bucket")).isOne();
+    assertThat(catalog.sql("SELECT count(*) FROM bucket_document WHERE content ~ 'ann'")).isZero();
+    assertThat(catalog.sql("SELECT count(*) FROM bucket_document WHERE content ^@ 'bob;bob='"))
+        .isOne();
   }
 
   private void assertReplayGivesTheSameRows() throws SQLException {

@@ -129,6 +129,10 @@ public final class CatalogBucketHandlers {
     dispatcher.handle(
         CatalogAttributeContract.FIND_USER_REFERENCE, CHECK_FENCE, documents::findReference);
     dispatcher.handle(
+        CatalogAttributeContract.CLEAR_USER_NAMES,
+        JOURNAL_SYNC,
+        new FormerUserRights(databases.general(), dispatcher)::clear);
+    dispatcher.handle(
         CatalogAttributeContract.SET_BUCKET_DOCUMENT,
         JOURNAL_SYNC,
         // Deleting a document is never refused.

@@ -103,6 +103,7 @@ final class ChangeEventMapper {
               JsonCodec.decode(body, RowChanged.class).deletedTree());
       case BUCKET_UPDATED,
           BUCKET_REVIVED,
+          BUCKET_DISOWNED,
           UPLOAD_CREATED,
           PART_COMMITTED,
           UPLOAD_ABORTED,

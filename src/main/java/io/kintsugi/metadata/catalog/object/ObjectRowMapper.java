@@ -336,7 +336,7 @@ public final class ObjectRowMapper {
     return time.truncatedTo(ChronoUnit.MICROS);
   }
 
-  static ObjectInfo toObjectInfo(Row row) {
+  public static ObjectInfo toObjectInfo(Row row) {
     return new ObjectInfo(
         row.getLong("size_bytes"),
         DigestColumns.reveal(row.getString("etag")),

@@ -13,6 +13,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.AttributeEvent;
 import io.kintsugi.core.changelog.ObjectChanges.AttributesSet;
+import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.cluster.TrustedTime;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.Logged;
@@ -115,15 +116,23 @@ public final class VersionAttributeUpdater {
     var change =
         new AttributesSet(
             head.bucket(), head.key(), head.versionId(), attributes, toEvent(request, head));
+    var sequencer = bucket.newSequencer();
+    return apply(tx, sequencer, bucket.id(), change)
+        .compose(_ -> sequencer.append(tx))
+        .map(_ -> sequencer.attachTo(head));
+  }
+
+  /// Applies the change, and adds it and its effect on the bucket's usage to the sequencer.
+  public static Future<?> apply(
+      SqlConnection tx, ChangeSequencer sequencer, int bucketId, AttributesSet change) {
     return apply(tx, change)
-        .compose(rows -> {
-          var sequencer = bucket.newSequencer();
+        .map(rows -> {
           sequencer.addChange(ChangeKind.VERSION_ATTRIBUTES_SET, change);
           long growth = rows.iterator().next().getLong(0);
           if (growth != 0) {
-            sequencer.addUsage(bucket.id(), BucketUsage.ZERO.withExtraEntries(growth));
+            sequencer.addUsage(bucketId, BucketUsage.ZERO.withExtraEntries(growth));
           }
-          return sequencer.append(tx).map(_ -> sequencer.attachTo(head));
+          return growth;
         });
   }
 

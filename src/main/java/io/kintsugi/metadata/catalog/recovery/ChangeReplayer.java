@@ -11,6 +11,7 @@ import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.changelog.BucketChanges.BucketDeleted;
+import io.kintsugi.core.changelog.BucketChanges.BucketDisowned;
 import io.kintsugi.core.changelog.BucketChanges.BucketDocumentSet;
 import io.kintsugi.core.changelog.BucketChanges.BucketRevived;
 import io.kintsugi.core.changelog.BucketChanges.BucketSaved;
@@ -39,6 +40,7 @@ import io.kintsugi.core.changelog.TreeChanges.TreeObjectSaved;
 import io.kintsugi.metadata.catalog.bucket.BucketDocumentRepository;
 import io.kintsugi.metadata.catalog.bucket.BucketRepository;
 import io.kintsugi.metadata.catalog.bucket.DeletedBuckets;
+import io.kintsugi.metadata.catalog.bucket.FormerUserRights;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.changelog.JournaledTables;
 import io.kintsugi.metadata.catalog.db.Database;
@@ -195,6 +197,7 @@ public final class ChangeReplayer {
       case BUCKET_UPDATED -> updateBucket(decode(change, BucketSaved.class));
       case BUCKET_DELETED -> deleteBucket(change, decode(change, BucketDeleted.class).name());
       case BUCKET_REVIVED -> reviveBucket(change, decode(change, BucketRevived.class));
+      case BUCKET_DISOWNED -> FormerUserRights.disown(tx, decode(change, BucketDisowned.class));
       case UPLOAD_CREATED -> createUpload(decode(change, UploadCreated.class));
       case UPLOAD_COMPLETED ->
           new UploadReplayer(tx, change).complete(decode(change, UploadCompleted.class));

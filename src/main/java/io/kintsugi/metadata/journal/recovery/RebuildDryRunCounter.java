@@ -106,6 +106,7 @@ final class RebuildDryRunCounter {
           DATA_KEYS_REWRAPPED,
           VERSIONS_PURGED,
           VERSION_UNDOABLE,
+          BUCKET_DISOWNED,
           STORAGE_CLASS_ASSIGNED,
           UNKNOWN -> {}
       // Makes the compiler check that every kind is handled.

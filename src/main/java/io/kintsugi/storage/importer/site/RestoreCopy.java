@@ -2,9 +2,12 @@ package io.kintsugi.storage.importer.site;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.common.authorization.AccessControlList;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.common.placement.StorageClasses;
 import io.kintsugi.common.throttle.TaskLimiter;
+import io.kintsugi.contract.access.SiteAccessContract;
+import io.kintsugi.contract.access.SiteAccessContract.ListReusedNames;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
@@ -67,6 +70,7 @@ final class RestoreCopy extends CopyContext implements RemovalRules {
   private final TaskLimiter largeTransfers = new TaskLimiter(BucketContext.LARGE_TRANSFERS);
   private @Nullable CopyProgress progress;
   private StorageClasses classes = StorageClasses.NONE;
+  private Set<String> reusedNames = Set.of();
 
   RestoreCopy(
       LeaseTerm term, SourceConnector connector, SiteRow row, RestoreOrder order, LoanOffer offer) {
@@ -161,8 +165,11 @@ final class RestoreCopy extends CopyContext implements RemovalRules {
       SiteBucket source, Function<CopyProgress, Future<Void>> checkpoint) {
     var before = requireNonNull(progress);
     requireActive();
-    return replica
-        .readRange(name, before.after(), null)
+    return request(SiteAccessContract.LIST_REUSED_NAMES, new ListReusedNames())
+        .compose(reused -> {
+          reusedNames = Set.copyOf(reused.users());
+          return replica.readRange(name, before.after(), null);
+        })
         .compose(page ->
             RestoreTarget.require(env().bus(), name, before.identity())
                 .compose(target -> copyKeys(source, target, page, before))
@@ -251,14 +258,18 @@ final class RestoreCopy extends CopyContext implements RemovalRules {
   }
 
   /// Asks for the storage class that the version had here. The ACL may name the other site's users,
-  /// if this site has been a replica.
+  /// if this site has been a replica. It may also mean the former user of a name, of whose removal
+  /// the replica need not have learned.
   private SourceVersion withLocalAttributes(SourceVersion version) {
     var attributes = new HashMap<>(requireNonNull(version.attributes()));
     var storageClass = findClass(attributes.remove(ImportAttributes.PRIMARY_CLASS));
     if (storageClass != null) {
       attributes.put(VersionAttributes.STORAGE_CLASS, storageClass);
     }
-    if (attributes.containsKey(VersionAttributes.ACL)) {
+    if (attributes.get(VersionAttributes.ACL) instanceof String stored) {
+      var owner = attributes.get(VersionAttributes.OWNER);
+      var acl = AccessControlList.decode(stored).without(reusedNames, owner);
+      attributes.put(VersionAttributes.ACL, acl.encode());
       attributes.put(ImportAttributes.PEER_ACL, "true");
     }
     return version.withAttributes(attributes);
