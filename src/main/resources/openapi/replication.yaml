@@ -317,8 +317,9 @@ components:
           type: [string, "null"]
           format: date-time
           description: >-
-            Every earlier write to a replicated bucket is on the replica. Null until the first copy
-            is complete, and after a forced promotion that has left excluded buckets behind
+            Every earlier write to a replicated bucket is on the replica, by this site's clock. Null
+            until the first copy is complete, if that clock has gone back behind it, and
+            after a forced promotion that has left excluded buckets behind
         lag_seconds: {type: integer, description: "The age of complete_up_to, or else of the link"}
         backlog:
           type: [integer, "null"]

@@ -4,6 +4,8 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /// Catalog RPCs that limit the effects of a wrong clock. They are idempotent.
 public final class CatalogClockContract {
@@ -26,6 +28,11 @@ public final class CatalogClockContract {
   public static final RpcMethod<TrustDate, ClockVerdict> TRUST_DATE =
       new RpcMethod<>("catalog.call.trust-date.v1", TrustDate.class, ClockVerdict.class);
 
+  /// Takes over the doubts that another site has about the date. It can only delay the end of locks
+  /// and the expiry of data.
+  public static final RpcMethod<AdoptClock, EmptyResponse> ADOPT_CLOCK =
+      new RpcMethod<>("catalog.call.adopt-clock.v1", AdoptClock.class, EmptyResponse.class);
+
   /// Advances the trusted time and, if the clock went back, corrects stored times in the future.
   ///
   /// @param idle whether the node is idle, so that its disks should not be woken
@@ -36,6 +43,32 @@ public final class CatalogClockContract {
   public record TrustDate() {}
 
   public record EndingLocks(long count) {}
+
+  /// The dates that a clock showed while it was behind.
+  ///
+  /// @param mark the date from which it went back
+  /// @param corrected null if it has not reached the mark again
+  public record ClockLag(Instant mark, Instant first, Instant last, @Nullable Instant corrected) {}
+
+  /// What decides on a site when its data expires and its locks end.
+  ///
+  /// @param lags the latest [#MAX_LAGS]
+  public record SiteClock(Instant trusted, List<ClockLag> lags) {
+    public static final int MAX_LAGS = 100;
+
+    public SiteClock {
+      lags = List.copyOf(lags);
+    }
+  }
+
+  /// The other site's [SiteClock], in a form that stays true while time passes.
+  ///
+  /// @param behindMillis how far its trusted time is behind this site's date
+  public record AdoptClock(long behindMillis, List<ClockLag> lags) {
+    public AdoptClock {
+      lags = List.copyOf(lags);
+    }
+  }
 
   /// The database's date, and how far it is believed.
   ///

@@ -161,7 +161,8 @@ public final class ReplicationContract {
   /// How far the replica has come. The primary knows no held buckets, and only the issues of
   /// rights.
   ///
-  /// @param completeUpTo every earlier write is on the replica; null during the first copy
+  /// @param completeUpTo every earlier write is on the replica, by this site's clock; null during
+  ///   the first copy, and if that clock has gone back behind it
   /// @param backlog the changes that are not copied yet; null if this site cannot count them
   /// @param issues the first of the things that are not copied
   /// @param heldBuckets the number of versions that wait for a [HoldDecision], by bucket

@@ -66,7 +66,7 @@ public final class SiteBacklogContract {
   /// Something that may differ between the sites.
   ///
   /// @param key empty for settings and comparisons
-  /// @param since it lacks no earlier write; the epoch if that is unknown
+  /// @param since it lacks no earlier write, by the replica's clock; the epoch if that is unknown
   /// @param scan the state of a comparison, as JSON; null at its start
   public record BacklogItem(
       BacklogLane lane,
@@ -177,6 +177,7 @@ public final class SiteBacklogContract {
       @Nullable String position,
       long entries,
       @Nullable Instant oldest,
+      @Nullable Instant newest,
       boolean comparing,
       List<String> crowded,
       List<BacklogEntry> skipped,

@@ -1,6 +1,7 @@
 package io.kintsugi.contract.importer;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.kintsugi.contract.catalog.CatalogClockContract.SiteClock;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.bucket.BucketNames;
@@ -71,7 +72,7 @@ public final class SiteFeedContract {
 
   /// What a replica says about itself.
   ///
-  /// @param completeUpTo null until its first comparison has ended
+  /// @param completeUpTo by the primary's clock; null until its first comparison has ended
   /// @param backlog the number of keys that it has yet to copy
   /// @param details null if its release does not send them
   public record ReplicaReport(
@@ -140,6 +141,7 @@ public final class SiteFeedContract {
   /// @param behind the number of log entries after `next`
   /// @param transitioned the keys whose data has got another storage class; null from 1.0.0-rc.3.
   ///   They are apart because one change names many, and that release refuses so many `keys`.
+  /// @param clock read after the changes; null in a peek, and from 1.0.0-rc.3
   public record SiteChanges(
       CursorState state,
       List<DirtyKey> keys,
@@ -148,7 +150,8 @@ public final class SiteFeedContract {
       FeedCursor next,
       Instant upTo,
       long behind,
-      @Nullable List<DirtyKey> transitioned) {
+      @Nullable List<DirtyKey> transitioned,
+      @Nullable SiteClock clock) {
     public SiteChanges {
       keys = List.copyOf(keys);
       buckets = List.copyOf(buckets);
@@ -163,12 +166,17 @@ public final class SiteFeedContract {
         FeedCursor next,
         Instant upTo,
         long behind) {
-      this(state, keys, buckets, identities, next, upTo, behind, List.of());
+      this(state, keys, buckets, identities, next, upTo, behind, List.of(), null);
     }
 
-    public SiteChanges noLaterThan(Instant now) {
-      var time = upTo.isAfter(now) ? now : upTo;
-      return new SiteChanges(state, keys, buckets, identities, next, time, behind, transitioned);
+    public SiteChanges withClock(SiteClock read) {
+      return new SiteChanges(
+          state, keys, buckets, identities, next, upTo, behind, transitioned, read);
+    }
+
+    /// Returns whether a poll gets this page only once its wait is over.
+    public boolean bringsNoNews() {
+      return keys.isEmpty() && buckets.isEmpty() && !identities && behind == 0;
     }
   }
 

@@ -170,9 +170,12 @@ final class SiteFeedHandler {
     var time = sent.completeUpTo();
     requireValid(sent.details() == null || sent.details().queued() >>> 56 == 0);
     requireValid(sent.backlog() >>> 56 == 0 && (time == null || time.getEpochSecond() >= 0));
+    if (time != null && time.isAfter(exchange.now())) {
+      time = sent.backlog() == 0 ? exchange.now() : null;
+    }
     var report =
         new ReplicaReport(
-            time != null && time.isAfter(exchange.now()) ? exchange.now() : time,
+            time,
             sent.backlog(),
             sent.problem() == null ? null : UntrustedText.sanitize(sent.problem()),
             sent.details());
@@ -197,14 +200,12 @@ final class SiteFeedHandler {
     exchange.onDisconnect(woken::tryComplete);
     return env.bus()
         .request(SiteFeedContract.READ_SITE_CHANGES, new ReadSiteChanges(cursor, grant.buckets()))
-        .compose(read -> {
-          boolean idle = read.keys().isEmpty() && read.buckets().isEmpty() && !read.identities();
-          return idle && read.behind() == 0 && leftNanos > 0
-              ? woken
-                  .future()
-                  .compose(_ -> awaitChanges(exchange, grant, read.next(), deadlineNanos))
-              : Future.succeededFuture(new FeedPage(grant.siteId(), grant.role(), read));
-        })
+        .compose(read ->
+            read.bringsNoNews() && leftNanos > 0
+                ? woken
+                    .future()
+                    .compose(_ -> awaitChanges(exchange, grant, read.next(), deadlineNanos))
+                : Future.succeededFuture(new FeedPage(grant.siteId(), grant.role(), read)))
         .andThen(_ -> woken.tryComplete());
   }
 

@@ -168,9 +168,10 @@ final class SiteBacklogRepository {
   private static final String SUMMARY =
       """
       SELECT (SELECT position FROM site_position), coalesce(sum(n), 0)::bigint AS entries,
-             min(since) AS oldest, coalesce(bool_or(comparing), false) AS comparing,
+             min(since) AS oldest, max(newest) AS newest,
+             coalesce(bool_or(comparing), false) AS comparing,
              coalesce(array_agg(bucket) FILTER (WHERE n > 100000), '{}') AS crowded
-        FROM (SELECT bucket, count(*) AS n, min(since) AS since,
+        FROM (SELECT bucket, count(*) AS n, min(since) AS since, max(since) AS newest,
                      bool_or(lane = 'comparison' AND issue IS NULL) AS comparing
                 FROM site_backlog GROUP BY bucket) b
       """;
@@ -305,6 +306,7 @@ final class SiteBacklogRepository {
         row.getString("position"),
         row.getLong("entries"),
         SqlRows.instantOrNull(row, "oldest"),
+        SqlRows.instantOrNull(row, "newest"),
         row.getBoolean("comparing"),
         List.of(row.getArrayOfStrings("crowded")),
         skipped,

@@ -44,6 +44,7 @@ import io.kintsugi.core.changelog.RowChanged;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -117,6 +118,16 @@ class SiteFeedIT {
         INSERT INTO object SELECT bucket_id, key, version_id, 0, etag, created FROM v WHERE seq = -1
         """
             .formatted(prefix, keys, versions, bucket));
+  }
+
+  @Test
+  void pageTellsTheTrustedTimeAndTheLagsOfTheClock() {
+    catalog.sql("INSERT INTO clock_lag VALUES (now(), '2020-01-01Z', '2020-01-02Z', now())");
+    var clock = Objects.requireNonNull(changes(null).clock());
+    catalog.sql("DELETE FROM clock_lag");
+
+    assertThat(clock.trusted()).isBetween(Instant.now().minusSeconds(60), Instant.now());
+    assertThat(clock.lags()).singleElement().asString().contains("first=2020-01-01T00:00:00Z");
   }
 
   @Test

@@ -861,6 +861,20 @@ class KintsugiCliTest {
   }
 
   @Test
+  void replicationWaitIgnoresATimeFromBeforeTheClockWentBack() throws Exception {
+    var site =
+        """
+        {"success": true, "data": {"role": "primary", "now": "2030-01-01T10:%s:00Z", "complete_up_to": %s}}\
+        """;
+    var responses =
+        List.of(
+            new Response(200, site.formatted("00", "null")),
+            new Response(200, site.formatted("07", "\"2030-01-01T10:06:00Z\"")));
+    assertThat(runWithResponses(responses, "replication", "status", "--timeout", "1s").code())
+        .isOne();
+  }
+
+  @Test
   void importSummaryNamesTheUsersThatWereLeftOut() throws Exception {
     var task =
         """

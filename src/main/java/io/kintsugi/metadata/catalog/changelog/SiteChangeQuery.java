@@ -8,6 +8,7 @@ import io.kintsugi.contract.importer.SiteFeedContract.FeedCursor;
 import io.kintsugi.contract.importer.SiteFeedContract.ReadSiteChanges;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteChanges;
 import io.kintsugi.core.changelog.ChangeKind;
+import io.kintsugi.metadata.catalog.cluster.SiteClocks;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SynchronousReplication;
 import io.vertx.core.Future;
@@ -106,6 +107,7 @@ public final class SiteChangeQuery {
 
   public static Future<SiteChanges> read(Database db, ReadSiteChanges request) {
     return peek(db, request)
+        .compose(changes -> SiteClocks.read(db).map(changes::withClock))
         .compose(changes -> issue(db, request.cursor(), changes.next()).map(changes));
   }
 
@@ -227,6 +229,7 @@ public final class SiteChangeQuery {
         new FeedCursor(last.getLong("seq"), proof(log.lineage(), lastAt)),
         behind == 0 ? log.now() : lastAt.toInstant(),
         behind,
-        transitioned);
+        transitioned,
+        null);
   }
 }

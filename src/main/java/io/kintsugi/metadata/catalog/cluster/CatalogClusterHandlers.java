@@ -35,6 +35,7 @@ public final class CatalogClusterHandlers {
     dispatcher.handle(CatalogClockContract.CORRECT_TIMES, IGNORE_FENCE, clock::correct);
     dispatcher.handle(CatalogClockContract.CHECK_CLOCK, IGNORE_FENCE, clock::check);
     dispatcher.handle(CatalogClockContract.TRUST_DATE, JOURNAL_SYNC, clock::trustDate);
+    dispatcher.handle(CatalogClockContract.ADOPT_CLOCK, JOURNAL_SYNC, clock::adopt);
     dispatcher.handle(
         CatalogClockContract.COUNT_ENDING_LOCKS,
         CHECK_FENCE,

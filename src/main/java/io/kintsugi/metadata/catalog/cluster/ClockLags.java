@@ -63,11 +63,12 @@ public final class ClockLags {
                             row.getOffsetDateTime(2).toInstant()))));
   }
 
-  /// Returns the latest moment at which the clock may have shown this time.
+  /// Returns the latest moment at which the clock may have shown this time. It is never earlier,
+  /// whatever lags a former primary has passed on.
   public Instant latestMomentOf(Instant shown) {
     for (var lag : lags) {
       if (!shown.isBefore(lag.first()) && !shown.isAfter(lag.last())) {
-        return lag.corrected();
+        return lag.corrected().isAfter(shown) ? lag.corrected() : shown;
       }
     }
     return shown;

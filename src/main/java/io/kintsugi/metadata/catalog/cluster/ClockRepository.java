@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.catalog.cluster;
 
+import io.kintsugi.contract.catalog.CatalogClockContract.AdoptClock;
 import io.kintsugi.contract.catalog.CatalogClockContract.CheckClock;
 import io.kintsugi.contract.catalog.CatalogClockContract.ClockVerdict;
 import io.kintsugi.contract.catalog.CatalogClockContract.CorrectTimes;
@@ -14,10 +15,12 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.vertx.core.Future;
+import io.vertx.sqlclient.SqlConnection;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -228,13 +231,21 @@ final class ClockRepository {
         .map(rows -> new EndingLocks(rows.iterator().next().getLong(0)));
   }
 
-  Future<ClockVerdict> trustDate(TrustDate request) {
+  Future<EmptyResponse> adopt(AdoptClock request) {
+    return setTrustedTime(tx -> SiteClocks.adopt(tx, request)).map(new EmptyResponse());
+  }
+
+  private Future<?> setTrustedTime(Function<SqlConnection, Future<?>> change) {
     return trustedClock
         .tick()
         .compose(_ ->
-            db.inTransaction(tx ->
-                Database.run(tx, "UPDATE trusted_clock SET trusted = shown, setback = DEFAULT")
-                    .compose(_ -> Database.run(tx, CHECKPOINT, "0"))))
+            db.inTransaction(
+                tx -> change.apply(tx).compose(_ -> Database.run(tx, CHECKPOINT, "0"))));
+  }
+
+  Future<ClockVerdict> trustDate(TrustDate request) {
+    var sql = "UPDATE trusted_clock SET trusted = shown, setback = DEFAULT";
+    return setTrustedTime(tx -> Database.run(tx, sql))
         .compose(_ -> check(new CheckClock()))
         .onSuccess(clock -> LOG.warn("Date confirmed date={}", clock.date()));
   }

@@ -69,6 +69,10 @@ final class BucketLender {
   private LoanReport report = LoanReport.NONE;
   private Instant orderSeen = Instant.EPOCH;
 
+  /// A time of this site's clock after the order. It is taken while the replica knows how far it is
+  /// complete, so that no time from before a step back of the clock can pass for a later one.
+  private @Nullable Instant afterOrder;
+
   BucketLender(LeaseTerm term, SiteSupervisor site, SiteCoordinator coordinator) {
     this.term = term;
     this.site = site;
@@ -112,6 +116,7 @@ final class BucketLender {
     }
     if (!order.id().equals(report.orderId())) {
       orderSeen = term.monotonicNow();
+      afterOrder = null;
     }
     return Future.succeededFuture()
         .compose(_ -> {
@@ -158,7 +163,11 @@ final class BucketLender {
   /// objects must keep.
   private boolean isReady(RestoreOrder order, SiteProgress progress) {
     var upTo = progress.completeUpTo();
-    if (upTo != null && !upTo.isBefore(order.started())) {
+    if (upTo == null) {
+      afterOrder = null;
+    } else if (afterOrder == null) {
+      afterOrder = term.clock().instant();
+    } else if (!upTo.isBefore(afterOrder)) {
       return true;
     }
     var problem = progress.problem();

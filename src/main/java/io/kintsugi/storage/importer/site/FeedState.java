@@ -8,5 +8,6 @@ import java.util.function.Predicate;
 /// later one could hide that the primary has diverged, while the entries still have their old rule.
 ///
 /// @param upTo the time of the cursor
+/// @param aheadMillis how far the primary's clock is ahead of this site's
 /// @param isCrowded whether a bucket has so many entries that it must get no further keys
-record FeedState(FeedCursor cursor, Instant upTo, Predicate<String> isCrowded) {}
+record FeedState(FeedCursor cursor, Instant upTo, long aheadMillis, Predicate<String> isCrowded) {}

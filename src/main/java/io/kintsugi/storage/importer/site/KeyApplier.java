@@ -206,7 +206,7 @@ final class KeyApplier {
       return item.since();
     }
     return suspects.stream()
-        .map(SourceVersion::modified)
+        .map(version -> version.modified().minusMillis(Math.max(0, state.aheadMillis())))
         .filter(time -> time.isAfter(Instant.EPOCH) && time.isBefore(state.upTo()))
         .min(Instant::compareTo)
         .orElse(Instant.EPOCH);

@@ -8,6 +8,8 @@ import io.kintsugi.contract.importer.ReplicationContract.SiteProgress;
 import io.kintsugi.contract.importer.ReplicationContract.SiteRow;
 import io.kintsugi.contract.importer.SiteFeedContract;
 import io.kintsugi.contract.importer.SiteFeedContract.CursorState;
+import io.kintsugi.contract.importer.SiteFeedContract.DirtyBucket;
+import io.kintsugi.contract.importer.SiteFeedContract.DirtyKey;
 import io.kintsugi.contract.importer.SiteFeedContract.FeedCursor;
 import io.kintsugi.contract.importer.SiteFeedContract.ReadSiteChanges;
 import io.kintsugi.contract.importer.SiteFeedContract.ReplicaReport;
@@ -20,6 +22,8 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.BinaryOperator;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// What a primary knows about the replica of one link.
@@ -62,18 +66,42 @@ final class ReplicaTracker {
 
   Future<SiteProgress> progress(SiteRow row) {
     if (!row.role().servesFeed()) {
-      return Future.succeededFuture(toProgress(report, 0L, null));
+      return Future.succeededFuture(toProgress(report, report.completeUpTo(), 0L, null));
     }
     var known = report;
     var problem = findProblem(row);
+    var now = env.clock().instant();
+    var uncounted = toProgress(known, limit(known, null, now), null, problem);
     if (cursor == null) {
-      return Future.succeededFuture(toProgress(known, null, problem));
+      return Future.succeededFuture(uncounted);
     }
     var request = new ReadSiteChanges(cursor, row.buckets());
     return env.bus()
         .request(SiteFeedContract.PEEK_SITE_CHANGES, request, COUNT_TIMEOUT_MILLIS)
-        .map(unread -> toProgress(known, countBacklog(known, unread), problem))
-        .otherwise(_ -> toProgress(known, null, problem));
+        .map(unread ->
+            toProgress(known, limit(known, unread, now), countBacklog(known, unread), problem))
+        .otherwise(uncounted);
+  }
+
+  /// Limits the reported time by the log, because this site's clock may have gone back since. A
+  /// time in the future says nothing, unless the replica lacks no change at all.
+  ///
+  /// @param unread the changes after the replica's cursor at `now` or later; null if unknown
+  private static @Nullable Instant limit(
+      ReplicaReport known, @Nullable SiteChanges unread, Instant now) {
+    var time = known.completeUpTo();
+    if (time != null && time.isAfter(now)) {
+      boolean atEnd =
+          unread != null && unread.state() == CursorState.VALID && unread.bringsNoNews();
+      return atEnd && known.backlog() == 0 ? now : null;
+    }
+    if (time == null || unread == null) {
+      return time;
+    }
+    return Stream.concat(
+            unread.keys().stream().map(DirtyKey::at),
+            unread.buckets().stream().map(DirtyBucket::at))
+        .reduce(time, BinaryOperator.minBy(Instant::compareTo));
   }
 
   /// Beyond one page, only the number of log entries is known, of which some need no copy. That
@@ -104,10 +132,12 @@ final class ReplicaTracker {
   }
 
   private SiteProgress toProgress(
-      ReplicaReport known, @Nullable Long backlog, @Nullable SiteProblem problem) {
+      ReplicaReport known,
+      @Nullable Instant upTo,
+      @Nullable Long backlog,
+      @Nullable SiteProblem problem) {
     boolean comparing = known.details() != null && known.details().comparing();
-    return new SiteProgress(
-        known.completeUpTo(), backlog, problem, lastCall, comparing, toIssues(known), Map.of());
+    return new SiteProgress(upTo, backlog, problem, lastCall, comparing, toIssues(known), Map.of());
   }
 
   private static List<ImportIssue> toIssues(ReplicaReport known) {

@@ -11,6 +11,7 @@ import io.kintsugi.common.s3client.S3ClientResponse;
 import io.kintsugi.common.throttle.TaskLimiter;
 import io.kintsugi.contract.access.SiteAccessContract.ExportIdentities;
 import io.kintsugi.contract.access.SiteAccessContract.IdentitySet;
+import io.kintsugi.contract.catalog.CatalogClockContract.SiteClock;
 import io.kintsugi.contract.importer.ReplicaRestoreContract.LoanReport;
 import io.kintsugi.contract.importer.ReplicaRestoreContract.WantedRestore;
 import io.kintsugi.contract.importer.ReplicationContract.SiteProblemCode;
@@ -82,7 +83,6 @@ final class SiteClient {
     this.peerId = peerId;
   }
 
-  /// The time up to which the page is complete is never later than this site's clock.
   Future<FeedPage> changes(PollChanges request) {
     return call("changes", request, FeedPage.class, page -> check(request.cursor(), page))
         .map(page -> {
@@ -94,8 +94,7 @@ final class SiteClient {
             throw SiteProblemCode.PEER_NOT_PRIMARY.toException(
                 "The other site is not a primary. Promote one of the two sites.");
           }
-          return new FeedPage(
-              peerId, page.role(), page.changes().noLaterThan(env.clock().instant()));
+          return page;
         });
   }
 
@@ -208,6 +207,9 @@ final class SiteClient {
       require(BucketNames.isWellFormed(key.bucket()) && isKey(key.key()), "a name is invalid");
       require(isTime(key.at()), "a change is invalid");
     }
+    if (changes.clock() != null) {
+      check(changes.clock());
+    }
     int least = Math.max(entries, Long.signum(changes.behind()));
     require(
         changes.state() == CursorState.VALID
@@ -247,6 +249,17 @@ final class SiteClient {
         require(ids.add(version.id()), "a version is listed twice");
         check(version);
       }
+    }
+  }
+
+  private static void check(SiteClock clock) {
+    require(clock.lags().size() <= SiteClock.MAX_LAGS, "a count is out of range");
+    require(isTime(clock.trusted()), "a time is invalid");
+    for (var lag : clock.lags()) {
+      var corrected = Objects.requireNonNullElse(lag.corrected(), lag.mark());
+      require(
+          Stream.of(lag.mark(), lag.first(), lag.last(), corrected).allMatch(SiteClient::isTime),
+          "a time is invalid");
     }
   }
 

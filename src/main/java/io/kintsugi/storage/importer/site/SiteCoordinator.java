@@ -447,7 +447,9 @@ public final class SiteCoordinator {
 
   private Future<Void> becomePrimary(@Nullable String peerId) {
     var next = newRow(PRIMARY, site.row().buckets(), site.row().options(), false);
-    return site.save(next.withExcluded(site.row().excluded()).withLink(PRIMARY, peerId, null))
+    return SiteFollower.adoptClock(term)
+        .compose(_ ->
+            site.save(next.withExcluded(site.row().excluded()).withLink(PRIMARY, peerId, null)))
         .compose(_ -> SiteFollower.reset(term, null, false).otherwiseEmpty().mapEmpty());
   }
 

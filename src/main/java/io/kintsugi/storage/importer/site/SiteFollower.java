@@ -3,6 +3,8 @@ package io.kintsugi.storage.importer.site;
 import static io.kintsugi.core.diagnostics.InvariantCheck.holds;
 
 import io.kintsugi.common.lease.LeaseTerm;
+import io.kintsugi.contract.catalog.CatalogClockContract;
+import io.kintsugi.contract.catalog.CatalogClockContract.AdoptClock;
 import io.kintsugi.contract.importer.ImportContract.HoldDecision;
 import io.kintsugi.contract.importer.ImportContract.ImportIssue;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
@@ -27,6 +29,7 @@ import io.kintsugi.contract.importer.SiteFeedContract.PollChanges;
 import io.kintsugi.contract.importer.SiteFeedContract.ReplicaDetails;
 import io.kintsugi.contract.importer.SiteFeedContract.ReplicaReport;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteChanges;
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
@@ -61,6 +64,9 @@ import org.slf4j.LoggerFactory;
 /// Each page of the feed goes into the backlog, in one transaction with the cursor, and
 /// [BacklogScheduler] has it copied from there. The replica is therefore complete up to the time of
 /// its cursor or of its oldest entry, whichever is earlier.
+///
+/// Those are times of this site's clock, at which it has asked for the end of the primary's log.
+/// The times of the changes are not used, since the primary's clock may differ or have been set.
 final class SiteFollower {
   private static final Logger LOG = LoggerFactory.getLogger(SiteFollower.class);
   private static final Duration GATHER = Duration.ofMillis(100);
@@ -89,14 +95,34 @@ final class SiteFollower {
   ///
   /// @param upTo the time of the cursor; the epoch if it is unknown
   /// @param absence the rule for the comparison that follows if the cursor is null or too old
-  record Position(@Nullable FeedCursor cursor, Instant upTo, AbsenceRule absence, Patrol patrol) {
+  /// @param aheadMillis how far the primary's clock was ahead at least; null if that is unknown
+  /// @param clock what a promotion takes over from the primary; null if that is unknown
+  record Position(
+      @Nullable FeedCursor cursor,
+      Instant upTo,
+      AbsenceRule absence,
+      Patrol patrol,
+      @Nullable Long aheadMillis,
+      @Nullable AdoptClock clock) {
+    static Position first(@Nullable FeedCursor cursor, AbsenceRule absence) {
+      return new Position(cursor, Instant.EPOCH, absence, Patrol.START, null, null);
+    }
+
     /// Without a position, nothing tells a deletion from a loss at the primary.
     static Position of(@Nullable String json) {
-      return json == null
-          ? new Position(null, Instant.EPOCH, AbsenceRule.KEEP, Patrol.START)
-          : JsonCodec.decode(json, Position.class);
+      return json == null ? first(null, AbsenceRule.KEEP) : JsonCodec.decode(json, Position.class);
+    }
+
+    long knownAheadMillis() {
+      return Objects.requireNonNullElse(aheadMillis, 0L);
     }
   }
+
+  /// A page, which the primary has read between two times of this site's clock.
+  private record TimedPage(FeedPage page, Instant readAfter, Instant received) {}
+
+  /// Every write that was acknowledged before the time is at or before this number of the log.
+  private record LogEnd(long seq, Instant time) {}
 
   private final LeaseTerm term;
   private final ReplicaContext replica;
@@ -105,13 +131,17 @@ final class SiteFollower {
   private final BacklogScheduler scheduler;
   private FollowerState state = new Idle();
   private BacklogSummary summary =
-      new BacklogSummary(null, 0, null, false, List.of(), List.of(), List.of());
+      new BacklogSummary(null, 0, null, null, false, List.of(), List.of(), List.of());
   private long summaryExpiryNanos;
 
   private Patrol patrol = Patrol.START;
   private @Nullable KintsugiException failure;
   private @Nullable Instant lastContact;
   private Instant probedUpTo = Instant.EPOCH;
+
+  /// The next end of the log that the cursor will pass, while it is more than a page behind.
+  private @Nullable LogEnd nextEnd;
+
   private Future<?> probing = Future.succeededFuture();
 
   /// When each unanswered call of the feed becomes late.
@@ -138,10 +168,21 @@ final class SiteFollower {
   /// @param rejoin whether that comparison keeps what the primary lacks
   static Future<?> reset(LeaseTerm term, @Nullable FeedCursor cursor, boolean rejoin) {
     var absence = rejoin ? AbsenceRule.KEEP_LOCKED : AbsenceRule.SPARE;
-    var position =
-        JsonCodec.encodeToString(new Position(cursor, Instant.EPOCH, absence, Patrol.START));
+    var position = JsonCodec.encodeToString(Position.first(cursor, absence));
     return term.bus()
         .request(SiteBacklogContract.RESET_BACKLOG, new ResetBacklog(position, term.epoch()));
+  }
+
+  /// Makes this site protect the copied objects for as long as the primary would have. It is left
+  /// to the promotion, since a replica expires none of them, and its own buckets must not wait.
+  static Future<?> adoptClock(LeaseTerm term) {
+    return term.bus()
+        .request(SiteBacklogContract.GET_BACKLOG, new GetBacklog())
+        .map(found -> Position.of(found.position()).clock())
+        .compose(clock ->
+            clock == null
+                ? Future.<EmptyResponse>succeededFuture()
+                : term.bus().request(CatalogClockContract.ADOPT_CLOCK, clock));
   }
 
   void start() {
@@ -203,15 +244,16 @@ final class SiteFollower {
     var wait = active || scheduler.isBusy() ? SHORT_WAIT : SiteFeedContract.MAX_WAIT;
     return readChanges(
             Position.of(stored).cursor(), state instanceof Following ? wait : Duration.ZERO)
-        .compose(page -> store(stored, page.changes()));
+        .compose(page -> store(stored, page));
   }
 
-  private Future<FeedPage> readChanges(@Nullable FeedCursor cursor, Duration wait) {
+  private Future<TimedPage> readChanges(@Nullable FeedCursor cursor, Duration wait) {
     var progress = progress();
     var problem = failure == null ? progress.problem() : null;
+    var upTo = progress.completeUpTo();
     var report =
         new ReplicaReport(
-            progress.completeUpTo(),
+            upTo == null ? null : toPrimaryTime(upTo),
             countKnownChanges(),
             problem == null ? null : problem.message(),
             new ReplicaDetails(
@@ -219,13 +261,25 @@ final class SiteFollower {
                 progress.comparing(),
                 replica.link.identities(),
                 listDifferences()));
-    Long due = term.nanos() + wait.plus(MAX_LATENESS).toNanos();
+    long sentNanos = term.nanos();
+    Long due = sentNanos + wait.plus(MAX_LATENESS).toNanos();
     dueNanos.add(due);
     return replica
         .client
         .changes(new PollChanges(cursor, wait.toMillis(), report))
         .andThen(_ -> dueNanos.remove(due))
-        .onSuccess(_ -> lastContact = term.clock().instant());
+        .map(page -> {
+          var now = term.clock().instant();
+          var age = Duration.ofNanos(term.nanos() - sentNanos);
+          boolean waited = page.changes().bringsNoNews() && age.compareTo(wait) >= 0;
+          lastContact = now;
+          return new TimedPage(page, now.minus(waited ? age.minus(wait) : age), now);
+        });
+  }
+
+  private Instant toPrimaryTime(Instant time) {
+    var there = time.plusMillis(Position.of(summary.position()).knownAheadMillis());
+    return Collections.max(List.of(there, Instant.EPOCH));
   }
 
   /// Returns the stored position. If a rebuild has lost it, one is stored first.
@@ -243,19 +297,19 @@ final class SiteFollower {
         .onSuccess(stored -> moveTo(new Connecting(stored)));
   }
 
-  private Future<Duration> store(String stored, SiteChanges changes) {
+  private Future<Duration> store(String stored, TimedPage read) {
     var from = Position.of(stored);
-    var upTo = clamp(changes.upTo(), from.upTo());
+    var changes = read.page().changes();
     assert holds(
         changes.state() != CursorState.VALID || from.cursor() != null,
         "a page continues at a cursor");
     if (summary.entries() > 2 * MAX_ENTRIES && changes.state() == CursorState.VALID) {
       behind = changes.keys().size() + changes.buckets().size() + changes.behind();
-      follow(stored, Objects.requireNonNull(from.cursor()), from.upTo());
+      follow(stored, from);
       return Future.succeededFuture(MAX_RETRY);
     }
-    var next =
-        JsonCodec.encodeToString(new Position(changes.next(), upTo, AbsenceRule.SPARE, patrol));
+    var to = advance(from, read);
+    var next = JsonCodec.encodeToString(to);
     return listWork(from, changes)
         .compose(items -> {
           active = !items.isEmpty();
@@ -269,10 +323,40 @@ final class SiteFollower {
         .map(_ -> {
           CrashPoint.SITE_FEED_STORED.hit();
           behind = changes.behind();
-          follow(next, changes.next(), upTo);
+          follow(next, to);
           var pause = behind > 0 ? GATHER.dividedBy(10) : GATHER;
           return changes.state() == CursorState.VALID ? pause : SHORT_WAIT;
         });
+  }
+
+  private Position advance(Position from, TimedPage read) {
+    var changes = read.page().changes();
+    var upTo = timeOf(from);
+    var aheadMillis = from.aheadMillis();
+    if (changes.behind() == 0) {
+      upTo = Collections.max(List.of(upTo, read.readAfter()));
+      aheadMillis = changes.upTo().toEpochMilli() - read.received().toEpochMilli() - 1;
+      nextEnd = null;
+    } else if (nextEnd == null || nextEnd.seq() <= changes.next().seq()) {
+      upTo = nextEnd == null ? upTo : Collections.max(List.of(upTo, unlessFuture(nextEnd.time())));
+      nextEnd = new LogEnd(changes.next().seq() + changes.behind(), read.readAfter());
+    }
+    var clock = changes.clock();
+    var adopted =
+        clock == null
+            ? null
+            : new AdoptClock(clock.trusted().until(read.received()).toMillis(), clock.lags());
+    return new Position(changes.next(), upTo, AbsenceRule.SPARE, patrol, aheadMillis, adopted);
+  }
+
+  /// Returns the latest time at which the primary is known to have had nothing after the cursor.
+  private Instant timeOf(Position position) {
+    return Collections.max(List.of(unlessFuture(position.upTo()), unlessFuture(probedUpTo)));
+  }
+
+  /// A time in the future is from before a step back of this site's clock, and says nothing.
+  private Instant unlessFuture(Instant time) {
+    return time.isAfter(term.clock().instant()) ? Instant.EPOCH : time;
   }
 
   private void forgetSettings(BacklogItem item) {
@@ -283,8 +367,10 @@ final class SiteFollower {
     }
   }
 
-  private void follow(String stored, FeedCursor cursor, Instant upTo) {
-    moveTo(new Following(stored, new FeedState(cursor, upTo, this::isCrowded)));
+  private void follow(String stored, Position at) {
+    var cursor = Objects.requireNonNull(at.cursor());
+    var feed = new FeedState(cursor, at.upTo(), at.knownAheadMillis(), this::isCrowded);
+    moveTo(new Following(stored, feed));
     if (failure != null) {
       LOG.info("Replication continues");
       scheduler.retryNow();
@@ -296,7 +382,7 @@ final class SiteFollower {
 
   private Future<List<BacklogItem>> listWork(Position from, SiteChanges changes) {
     var items = new ArrayList<BacklogItem>();
-    var since = from.upTo();
+    var since = timeOf(from);
     boolean valid = changes.state() == CursorState.VALID && from.cursor() != null;
     if (!valid
         || state instanceof Connecting
@@ -313,28 +399,30 @@ final class SiteFollower {
           .map(items);
     }
     for (var dirty : changes.buckets()) {
-      var at = clamp(dirty.at(), since);
       if (dirty.deleted()) {
-        addComparison(items, dirty.bucket(), at, AbsenceRule.DELETE);
+        addComparison(items, dirty.bucket(), since, AbsenceRule.DELETE);
       } else {
         items.add(
-            BacklogItem.ofBucket(BacklogLane.SETTINGS, dirty.bucket(), at, AbsenceRule.SPARE));
+            BacklogItem.ofBucket(BacklogLane.SETTINGS, dirty.bucket(), since, AbsenceRule.SPARE));
       }
     }
     for (var dirty : changes.keys()) {
-      var at = clamp(dirty.at(), since);
       items.add(
           isCrowded(dirty.bucket())
-              ? BacklogItem.ofBucket(BacklogLane.COMPARISON, dirty.bucket(), at, AbsenceRule.SPARE)
+              ? BacklogItem.ofBucket(
+                  BacklogLane.COMPARISON, dirty.bucket(), since, AbsenceRule.SPARE)
               : new BacklogItem(
-                  BacklogLane.CHANGED, dirty.bucket(), dirty.key(), at, AbsenceRule.DELETE, null));
+                  BacklogLane.CHANGED,
+                  dirty.bucket(),
+                  dirty.key(),
+                  since,
+                  AbsenceRule.DELETE,
+                  null));
     }
     // What is left out here, the periodic comparison finds.
     Objects.requireNonNullElse(changes.transitioned(), List.<DirtyKey>of()).stream()
         .filter(dirty -> !isCrowded(dirty.bucket()))
-        .map(dirty ->
-            BacklogItem.found(
-                dirty.bucket(), dirty.key(), clamp(dirty.at(), since), AbsenceRule.SPARE))
+        .map(dirty -> BacklogItem.found(dirty.bucket(), dirty.key(), since, AbsenceRule.SPARE))
         .forEach(items::add);
     items.removeIf(item -> !item.bucket().isEmpty() && !replica.covers(item.bucket()));
     // The feed does not name a bucket that is older than the cursor of a handover.
@@ -356,16 +444,11 @@ final class SiteFollower {
     return summary.entries() > MAX_ENTRIES || summary.crowded().contains(bucket);
   }
 
-  /// A time in the future would hide any lag.
-  private Instant clamp(Instant time, Instant earliest) {
-    return Collections.min(
-        List.of(time.isBefore(earliest) ? earliest : time, term.clock().instant()));
-  }
-
   private Duration onFeedFailed(Throwable cause) {
     failure = KintsugiException.from(cause);
     moveTo(new Loading());
     probedUpTo = Instant.EPOCH;
+    nextEnd = null;
     if (failures == 0 && !replica.copy.isStopped()) {
       LOG.warn(
           "Replication interrupted error=\"{}\"",
@@ -414,15 +497,13 @@ final class SiteFollower {
             return Future.succeededFuture(Optional.empty());
           }
           return readChanges(cursor, Duration.ZERO)
-              .map(page -> {
-                var changes = page.changes();
-                if (changes.state() != CursorState.VALID
-                    || changes.behind() + changes.keys().size() + changes.buckets().size() > 0
-                    || changes.identities()) {
+              .map(read -> {
+                var changes = read.page().changes();
+                if (changes.state() != CursorState.VALID || !changes.bringsNoNews()) {
                   return Optional.empty();
                 }
-                probedUpTo = clamp(changes.upTo(), probedUpTo);
-                return Optional.of(page);
+                probedUpTo = read.readAfter();
+                return Optional.of(read.page());
               });
         });
   }
@@ -480,8 +561,10 @@ final class SiteFollower {
   }
 
   private SiteProgress progress() {
-    var upTo = Collections.max(List.of(Position.of(summary.position()).upTo(), probedUpTo));
-    upTo = Collections.min(List.of(upTo, Objects.requireNonNullElse(summary.oldest(), upTo)));
+    var upTo = timeOf(Position.of(summary.position()));
+    if (summary.oldest() != null && summary.newest() != null) {
+      upTo = Collections.min(List.of(upTo, summary.oldest(), unlessFuture(summary.newest())));
+    }
     var held = new HashMap<String, Long>();
     HoldDecisions.holds(summary).forEach((bucket, hold) -> held.put(bucket, hold.versions()));
     var issues = new ArrayList<ImportIssue>();

@@ -191,12 +191,12 @@ class SiteClientTest {
   }
 
   @Test
-  void neitherSiteTrustsTheTimesAndTextsOfTheOther() {
+  void primaryDoesNotTrustTheTimesAndTextsOfItsReplica() {
     var future = Instant.parse("2190-01-01T00:00:00Z");
     respond(new SiteChanges(CursorState.VALID, List.of(), List.of(), false, CURSOR, future, 0));
     var poll = new PollChanges(CURSOR, 0, new ReplicaReport(future, 1, "one\nline", null));
 
-    assertThat(await(client.changes(poll)).changes().upTo()).isBeforeOrEqualTo(Instant.now());
+    await(client.changes(poll));
     assertThat(requests)
         .filteredOn(AdmitPeer.class::isInstance)
         .singleElement()

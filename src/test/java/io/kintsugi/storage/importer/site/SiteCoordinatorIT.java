@@ -13,6 +13,9 @@ import static org.awaitility.Awaitility.await;
 import io.kintsugi.common.verticle.ProcessKeyRings;
 import io.kintsugi.contract.access.SiteAccessContract;
 import io.kintsugi.contract.access.SiteAccessContract.SiteKey;
+import io.kintsugi.contract.catalog.CatalogClockContract;
+import io.kintsugi.contract.catalog.CatalogClockContract.ClockLag;
+import io.kintsugi.contract.catalog.CatalogClockContract.SiteClock;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
@@ -24,6 +27,10 @@ import io.kintsugi.contract.importer.ImportContract.ImportSource;
 import io.kintsugi.contract.importer.ImportContract.ImportState;
 import io.kintsugi.contract.importer.ImportContract.SourceCredentials;
 import io.kintsugi.contract.importer.ImportContract.StartImport;
+import io.kintsugi.contract.importer.ReplicaRestoreContract.LoanReport;
+import io.kintsugi.contract.importer.ReplicaRestoreContract.RestoreOrder;
+import io.kintsugi.contract.importer.ReplicaRestoreContract.StartReplicaRestore;
+import io.kintsugi.contract.importer.ReplicaRestoreContract.WantedRestore;
 import io.kintsugi.contract.importer.ReplicationContract;
 import io.kintsugi.contract.importer.ReplicationContract.ControlSite;
 import io.kintsugi.contract.importer.ReplicationContract.GetSite;
@@ -64,12 +71,15 @@ import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.SealedKeyRing;
 import io.kintsugi.core.format.SecretCipher;
 import io.kintsugi.metadata.catalog.CatalogFixture;
+import io.kintsugi.metadata.catalog.cluster.ClockLags;
 import io.kintsugi.storage.importer.ImportVerticle;
 import io.kintsugi.testing.ScriptedS3Source;
 import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerRequest;
+import io.vertx.sqlclient.Pool;
+import io.vertx.sqlclient.PoolOptions;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
@@ -80,6 +90,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -102,6 +113,9 @@ class SiteCoordinatorIT {
   private volatile SiteRole peerRole = SiteRole.PRIMARY;
   private volatile int handoverStatus = 200;
   private volatile boolean hasKey;
+  private volatile @Nullable SiteClock peerClock;
+  private volatile @Nullable RestoreOrder order;
+  private volatile LoanReport loanReport = LoanReport.NONE;
   private ImportVerticle.Settings settings;
   private SiteAddress peer;
   private String deployment;
@@ -138,8 +152,12 @@ class SiteCoordinatorIT {
       var cursor = JsonCodec.decode(body.getBytes(), PollChanges.class).cursor();
       var state = cursor == null ? CursorState.TOO_OLD : CursorState.VALID;
       var changes =
-          new SiteChanges(state, List.of(), List.of(), false, PEER_CURSOR, Instant.now(), 0);
+          new SiteChanges(
+              state, List.of(), List.of(), false, PEER_CURSOR, Instant.now(), 0, null, peerClock);
       response = new FeedPage("peer", peerRole, changes);
+    } else if (request.uri().contains("/restore")) {
+      loanReport = JsonCodec.decode(body.getBytes(), LoanReport.class);
+      response = new WantedRestore(order, false);
     } else if (request.uri().contains("/handover")) {
       handovers.add(body.toString());
       request.response().setStatusCode(handoverStatus);
@@ -352,6 +370,74 @@ class SiteCoordinatorIT {
         .containsExactly("The replica says: key/K was removed here");
     restart();
     assertThat(status().progress().backlog()).isNull();
+  }
+
+  @Test
+  void primaryWhoseClockWentBackClaimsNoTimeAfterAMissingWrite() {
+    catalog.createBucket("books");
+    invite(HERE);
+    var cursor = endOfLog();
+    var beforeTheStep = new ReplicaReport(Instant.now().plusSeconds(360), 0, null, null);
+    catalog.call(ADMIT_PEER, new AdmitPeer("peer", beforeTheStep, cursor));
+    catalog.put(catalog.openSession(), "books", "missing");
+    var written = Instant.now();
+    assertThat(status().progress().completeUpTo()).isNull();
+
+    var reachedAgain = new ReplicaReport(Instant.now(), 0, null, null);
+    catalog.call(ADMIT_PEER, new AdmitPeer("peer", reachedAgain, cursor));
+    assertThat(status().progress().completeUpTo()).isBefore(written);
+  }
+
+  @Test
+  void pausedReplicaIsNotReadyForAnOrderFromAClockThatIsBehind() {
+    join(invitation("peer", peer));
+    await().until(() -> status().progress().completeUpTo() != null);
+    control(SiteAction.PAUSE);
+    var started = Instant.now().minusSeconds(360);
+    var request = new StartReplicaRestore("books", started, false, HERE, AcceptedRisks.NONE);
+    order = new RestoreOrder("1", request, null, started, null);
+
+    await().atMost(Duration.ofSeconds(20)).until(() -> loanReport.orderId() != null);
+
+    assertThat(loanReport).asString().contains("It may lack what was written since");
+  }
+
+  private Duration lagAfterPromotionFrom(SiteClock clock) {
+    peerClock = clock;
+    join(invitation("peer", peer));
+    await().until(() -> status().progress().completeUpTo() != null);
+    catalog.call(PROMOTE_SITE, FORCED);
+    control(SiteAction.STOP);
+    catalog.call(CatalogClockContract.CORRECT_TIMES, new CatalogClockContract.CorrectTimes(false));
+    return catalog
+        .call(CatalogClockContract.CHECK_CLOCK, new CatalogClockContract.CheckClock())
+        .lag();
+  }
+
+  @Test
+  void promotionTakesOverThePrimarysDoubtsAboutTheDateButNeverAdvancesTheTrustedTime() {
+    catalog.createBucket("own");
+    catalog.put(catalog.openSession(), "own", "key");
+    var now = Instant.now();
+    var year = Duration.ofDays(365);
+    var shown = now.minus(year);
+    var lag = new ClockLag(now.minusSeconds(60), shown, shown, null);
+    assertThat(lagAfterPromotionFrom(new SiteClock(shown, List.of(lag))).toDays())
+        .isBetween(364L, 365L);
+    assertThat(
+            catalog.sql(
+                "SELECT count(*) FROM clock_checkpoint WHERE trusted < now() - interval '364 days'"))
+        .as("for a rebuild")
+        .isOne();
+    assertThat(catalog.sql("SELECT count(*) FROM clock_lag WHERE corrected > mark")).isOne();
+
+    var backdating = new ClockLag(shown, shown, now.plus(year), shown);
+    assertThat(lagAfterPromotionFrom(new SiteClock(now.plus(year), List.of(backdating))).toDays())
+        .isBetween(364L, 365L);
+    var pool = Pool.pool(catalog.vertx, catalog.address.connectOptions(), new PoolOptions());
+    var lags = CatalogFixture.await(pool.withConnection(ClockLags::load));
+    assertThat(lags.latestMomentOf(shown)).isAfter(now);
+    assertThat(lags.latestMomentOf(now)).isEqualTo(now);
   }
 
   @Test

@@ -105,6 +105,9 @@ class SiteFollowerIT {
   private long identityChanges;
   private volatile boolean suspended;
   private volatile String lastReport = "";
+  private volatile @Nullable Instant reportedUpTo;
+  private Duration ahead = Duration.ZERO;
+  private int pageSize = SiteFeedContract.MAX_KEYS;
   private long identity;
   private Map<BucketDocumentKind, String> documents = Map.of();
   private boolean silent;
@@ -174,6 +177,7 @@ class SiteFollowerIT {
                 case "changes" -> {
                   var poll = JsonCodec.decode(body.getBytes(), PollChanges.class);
                   lastReport = String.valueOf(poll.report().details());
+                  reportedUpTo = poll.report().completeUpTo();
                   yield changes(poll.cursor(), longPollsLag && poll.waitMillis() > 0);
                 }
                 case "histories" ->
@@ -204,14 +208,17 @@ class SiteFollowerIT {
     var state = cursor == null ? CursorState.TOO_OLD : nextState;
     nextState = CursorState.VALID;
     int from = cursor != null && state == CursorState.VALID ? (int) cursor.seq() - 1 : log.size();
-    var keys = log.subList(from, lags ? from : log.size());
+    var keys = log.subList(from, lags ? from : Math.min(from + pageSize, log.size()));
     var end = new FeedCursor(from + keys.size() + 1L, "proof");
     var moved = transitioned;
     transitioned = List.of();
+    long behind = lags ? 0 : log.size() - from - keys.size();
+    var now = Instant.now().plus(ahead);
     return new FeedPage(
         "a",
         SiteRole.DEMOTED,
-        new SiteChanges(state, keys, List.of(), identityChanges > 0, end, Instant.now(), 0, moved));
+        new SiteChanges(
+            state, keys, List.of(), identityChanges > 0, end, now, behind, moved, null));
   }
 
   /// Lists three keys at a time.
@@ -298,7 +305,7 @@ class SiteFollowerIT {
     var time = Instant.now().truncatedTo(ChronoUnit.MILLIS).plusMillis(log.size());
     var version = new SiteVersion("null", sizeBytes, ETAG, time, Map.of(), false, null);
     primary.put(key, new SiteHistory(key, List.of(version), false));
-    log.add(new DirtyKey(BUCKET, key, Instant.now()));
+    log.add(new DirtyKey(BUCKET, key, Instant.now().plus(ahead)));
   }
 
   private SiteProgress awaitStatus(Predicate<SiteProgress> condition) {
@@ -678,6 +685,31 @@ class SiteFollowerIT {
     onLoop(next::stop);
 
     assertThat(status.completeUpTo()).isNull();
+  }
+
+  @Test
+  void claimsNoTimeAfterAMissingWriteWhateverTheClocksShow() {
+    acceptWrites();
+    var skew = Duration.ofMinutes(1);
+    change(() -> ahead = skew);
+    assertCaughtUp("abcdefghijkl", 0);
+    var written =
+        onLoop(() -> {
+          pageSize = 1;
+          write("m", 1);
+          write("slow", BucketContext.LARGE_BYTES);
+          return Future.succeededFuture(Instant.now());
+        });
+    awaitStatus(status -> !stalled.isEmpty() && Objects.equals(status.backlog(), 1L));
+    assertThat(onLoop(follower::status).completeUpTo()).isBefore(written);
+    reportedUpTo = null;
+    assertThat(Awaitility.await().until(() -> reportedUpTo, Objects::nonNull))
+        .as("by the primary's clock")
+        .isBetween(written, written.plus(skew));
+
+    // This is what a step back of the replica's clock leaves.
+    catalog.sql("UPDATE site_backlog SET since = since + interval '6 minutes'");
+    awaitStatus(status -> status.completeUpTo() == null);
   }
 
   @Test

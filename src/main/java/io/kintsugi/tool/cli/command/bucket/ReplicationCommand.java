@@ -112,10 +112,11 @@ public final class ReplicationCommand extends Subcommand {
             : CliException.parseOption("--timeout", timeout, DurationFormat::parseMillis);
     var site = api().get(PATH);
     var start = readTime(site, "now");
+    long startNanos = System.nanoTime();
     var shownProblem = "";
     while ((wait || timeout != null) && readTime(site, "complete_up_to").isBefore(start)) {
       if (site.path("role").asText().equals("none")
-          || start.until(readTime(site, "now")).toMillis() >= timeoutMillis) {
+          || (System.nanoTime() - startNanos) / 1_000_000 >= timeoutMillis) {
         print(site);
         err().println("No replica is complete up to " + start + ".");
         return exitCodeFor(false);
@@ -126,7 +127,11 @@ public final class ReplicationCommand extends Subcommand {
         shownProblem = problem;
       }
       TaskPoller.pause();
+      // After a step back of the site's clock, the time is unknown until the clock has passed it.
+      // It may then be later than the call, although it is from before.
+      boolean unknown = !site.hasNonNull("complete_up_to");
       site = api().get(PATH);
+      start = unknown ? readTime(site, "now") : start;
     }
     int exitCode = print(site);
     if (!root().json() && api().get(PATH + "/kept?limit=1").path("total").asLong() > 0) {
