@@ -8,6 +8,7 @@ import static org.awaitility.Awaitility.await;
 import io.kintsugi.e2e.support.NodeLogs;
 import io.kintsugi.e2e.support.NodeS3Client;
 import io.kintsugi.e2e.support.RunningNode;
+import io.kintsugi.e2e.support.SimulatedHardware;
 import io.kintsugi.storage.driver.ExternalS3Server;
 import io.kintsugi.storage.driver.SambaServer;
 import io.kintsugi.storage.driver.SshServer;
@@ -43,7 +44,7 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 /// Writes to and deletes from a tree on local, SFTP, SMB and S3 origins, through S3 and REST,
 /// during origin outages and node crashes (B2, C3, F2, F6). Outages, crashes, and SMB and S3
 /// origins need `-Dkintsugi.long=true`.
-@ExtendWith(NodeLogs.class)
+@ExtendWith({NodeLogs.class, SimulatedHardware.class})
 class TreeWriteIT {
   private static final String BUCKET = "family";
   private static final String TREE = "/api/v1/trees/" + BUCKET;

@@ -1,5 +1,6 @@
 package io.kintsugi.storage.tree.write;
 
+import io.kintsugi.common.placement.FailureDomains;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.tree.TreeContract.Source;
@@ -15,13 +16,15 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Selects the sources that a file is written to. A stalled origin is used only if too few others
 /// remain.
 ///
 /// @param required sources that have the key and must be overwritten to avoid stale replicas
-/// @param spare further candidates, one per origin, ordered by priority and then health
+/// @param spare further candidates, one per origin, ordered by priority and then health, except
+///   that those that would fail together with an earlier target come last
 /// @param rejected the reason why each unusable origin was excluded, by origin id
 /// @param full the origins that were excluded only for lack of space
 @Pure
@@ -73,7 +76,25 @@ record WriteTargets(
         spare.add(source);
       }
     }
-    return new WriteTargets(required, spare, rejected, full);
+    var domains =
+        FailureDomains.of(
+            sorted.stream()
+                .flatMap(source -> Stream.ofNullable(states.apply(source.originId())))
+                .toList());
+    return new WriteTargets(required, spread(spare, required, domains), rejected, full);
+  }
+
+  private static List<Source> spread(
+      List<Source> spare, List<Source> required, FailureDomains domains) {
+    var used = new HashSet<String>();
+    required.forEach(source -> used.add(domains.nameOf(source.originId())));
+    var ordered = new ArrayList<Source>();
+    var dependent = new ArrayList<Source>();
+    for (var source : spare) {
+      (used.add(domains.nameOf(source.originId())) ? ordered : dependent).add(source);
+    }
+    ordered.addAll(dependent);
+    return ordered;
   }
 
   FailureCode rejectionCode(String originId) {

@@ -93,6 +93,18 @@ class WriteTargetsTest {
   }
 
   @Test
+  void sourceOnAUsedDiskComesLast() {
+    for (var id : List.of("a", "b", "c")) {
+      state(id, HealthStatus.HEALTHY, 500);
+    }
+    states.replaceAll(
+        (id, state) -> state.withHardware(id.equals("b") ? "disk sdb of n1" : "disk sda of n1"));
+    assertThat(choose(Set.of(), Map.of()).spare()).containsExactly(C_SECOND, B, A);
+    assertThat(choose(Set.of(C), Map.of()).spare()).containsExactly(B, A);
+    assertThat(choose(Set.of(), Map.of("c", "timed out")).spare()).containsExactly(A, B);
+  }
+
+  @Test
   void reportsRejectionReasons() {
     state("a", HealthStatus.HEALTHY, 99);
     state("b", HealthStatus.HEALTHY, 500, OriginState.READ_ONLY);
