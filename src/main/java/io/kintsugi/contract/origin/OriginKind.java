@@ -15,7 +15,7 @@ import java.util.TreeSet;
 /// variable (`<name>_env`) that contains it.
 public enum OriginKind implements LabeledEnum {
   LOCAL("path", "", ""),
-  NFS("path", "mount_point", ""),
+  NFS("path", "mount_point acls", ""),
   SMB("host share user", "port path workgroup encrypt acls", "password"),
   SFTP("host user path", "port known_hosts key_file acls", "password passphrase"),
   S3(

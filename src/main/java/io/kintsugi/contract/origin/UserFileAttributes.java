@@ -34,6 +34,8 @@ public record UserFileAttributes(
   private static final int SETUID = 04000;
   private static final int SETGID = 02000;
   private static final int OWNER_BITS = 0700;
+  private static final int GROUP_BITS = 0070;
+  private static final int OTHER_BITS = 0007;
   private static final int SHARED_BITS = 0077;
   private static final int SHARED_SEARCH_BITS = 0011;
 
@@ -54,6 +56,16 @@ public record UserFileAttributes(
     var all = new HashMap<>(extended);
     all.put(UNKNOWN_ACL, "");
     return new UserFileAttributes(mode, uid, gid, all);
+  }
+
+  /// Like [#withUnknownAcl], unless the mask would be empty, which leaves an ACL without effect.
+  public UserFileAttributes withPossibleAcl() {
+    return (mode & GROUP_BITS) == 0 ? this : withUnknownAcl();
+  }
+
+  /// Limits the group bits to those of others, because they would be the mask of an inherited ACL.
+  public static int limitMask(int mode) {
+    return mode & (~GROUP_BITS | ((mode & OTHER_BITS) << 3));
   }
 
   /// Returns the ACL that decides in place of the mode's group and other bits, or null.

@@ -562,6 +562,12 @@ public interface StorageDriver extends AutoCloseable {
     return List.of();
   }
 
+  /// If the server has offered to encrypt the traffic, refuses connections without that from now on
+  /// and returns true. Applies to protocols in which it is optional. Does not block.
+  default boolean pinEncryption() {
+    return false;
+  }
+
   /// Releases connections, threads and descriptors. Pending and later operations fail with
   /// [DriverError.Disconnected]. Thread-safe and idempotent.
   @Override
@@ -639,6 +645,14 @@ public interface StorageDriver extends AutoCloseable {
     /// On backends without tags, this is reliable only if [StorageDriver#timestampGranularity]
     /// elapsed between the last write and publishing.
     @Nullable Entry publishedEntry() throws DriverException;
+
+    /// Makes [#publish] move the entry that it replaces to a temporary name in the same atomic
+    /// step, if the file system can. The caller must remove it.
+    ///
+    /// @return that name, or null if the backend never can
+    default @Nullable String keepReplaced() {
+      return null;
+    }
   }
 
   /// Writes a file at explicit offsets. After a failed write or flush, all unflushed data is in an

@@ -1,7 +1,9 @@
 package io.kintsugi.storage.origin;
 
+import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.contentOf;
 
 import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncOutcome;
@@ -31,7 +33,9 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.jspecify.annotations.Nullable;
@@ -473,6 +477,46 @@ class FileSyncTest {
     assertFails(FailureCode.UNAVAILABLE, () -> syncClient.sync("target", "source", NAME));
     awaitNoTempFiles();
     assertThat(Files.readAllBytes(path("target"))).isEqualTo(other);
+  }
+
+  @Test
+  void externalWriteAfterTheLastCheckIsQuarantined() throws Exception {
+    var lateWrite = new AtomicReference<Callable<?>>();
+    start(root ->
+        new FaultyCopyDriver(root, file -> beforePublish(file, () -> lateWrite.get().call())));
+    var target = path("target");
+    var saved = directory.resolve("saved");
+    var quarantine = fixture.root("target").resolve(".kintsugi-quarantine");
+    List<Callable<?>> writes =
+        List.of(
+            () -> Files.writeString(target, "created"),
+            () -> Files.writeString(target, "edited"),
+            () -> Files.move(Files.writeString(saved, "renamed"), target, ATOMIC_MOVE),
+            () -> "no write");
+    for (int i = 0; i < writes.size(); i++) {
+      lateWrite.set(writes.get(i));
+      Files.write(path("source"), random(i, 100 + i));
+      syncClient.sync("target", "source", NAME);
+      assertFilesEqual();
+    }
+    assertThat(quarantine).isDirectory();
+    try (var kept = Files.list(quarantine)) {
+      assertThat(kept.map(file -> contentOf(file.toFile())))
+          .containsExactlyInAnyOrder("created", "edited", "renamed");
+    }
+  }
+
+  private static StorageDriver.AssembleHandle beforePublish(
+      StorageDriver.AssembleHandle file, Callable<?> action) {
+    InvocationHandler handler =
+        (_, method, arguments) -> {
+          if (method.getName().equals("publish")) {
+            action.call();
+          }
+          return method.invoke(file, arguments);
+        };
+    var type = StorageDriver.AssembleHandle.class;
+    return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, handler));
   }
 
   @Test

@@ -20,7 +20,9 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /// The Linux calls behind [PathHandle] and [SharedFileLock]. They fail with the exceptions that the
 /// JDK uses for the same errors. An `entry` is a path of which only the last segment is passed to
@@ -44,6 +46,7 @@ final class DescriptorCalls {
   private static final int O_CLOEXEC = 02000000;
   private static final int O_PATH = 010000000;
 
+  private static final int RENAME_EXCHANGE = 2;
   private static final int FALLOC_FL_KEEP_SIZE = 1;
   private static final int SYNC_FILE_RANGE_WRITE = 2;
   private static final int SYNC_FILE_RANGE_WRITE_AND_WAIT = 7;
@@ -235,6 +238,24 @@ final class DescriptorCalls {
         (state, name) -> (int) LibC.MKDIRAT.invokeExact(state, directory, name, mode));
   }
 
+  /// Swaps two entries atomically. Returns false if one is missing or the file system cannot.
+  static boolean exchange(int directory, Path first, Path second) throws IOException {
+    var rename = Renames.RENAMEAT2;
+    if (rename == null) {
+      return false;
+    }
+    var bytes = LocalFileNameCodec.encodeFileName(second);
+    try (var arena = Arena.ofConfined()) {
+      var other = arena.allocateFrom(JAVA_BYTE, Arrays.copyOf(bytes, bytes.length + 1));
+      Call swap =
+          (_, name) ->
+              (int) rename.invokeExact(directory, name, directory, other, RENAME_EXCHANGE) == 0
+                  ? 1
+                  : 0;
+      return call(LocalFileNameCodec.encodeFileName(first), swap) == 1;
+    }
+  }
+
   private static int openAt(int directory, byte[] path, int flags) throws IOException {
     return call(
         path,
@@ -304,6 +325,13 @@ final class DescriptorCalls {
             "sendfile", FunctionDescriptor.of(JAVA_LONG, JAVA_INT, JAVA_INT, ADDRESS, JAVA_LONG));
     static final MethodHandle LSEEK =
         LibC.find("lseek", FunctionDescriptor.of(JAVA_LONG, JAVA_INT, JAVA_LONG, JAVA_INT));
+  }
+
+  private static final class Renames {
+    static final @Nullable MethodHandle RENAMEAT2 =
+        CLibrary.find(
+            "renameat2",
+            FunctionDescriptor.of(JAVA_INT, JAVA_INT, ADDRESS, JAVA_INT, ADDRESS, JAVA_INT));
   }
 
   private static final class Writes {

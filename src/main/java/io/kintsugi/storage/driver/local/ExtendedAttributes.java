@@ -11,6 +11,7 @@ import io.kintsugi.contract.origin.UserFileAttributes;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;
+import java.lang.foreign.MemorySegment;
 import java.lang.invoke.MethodHandle;
 import java.nio.file.Path;
 import java.util.Base64;
@@ -37,6 +38,12 @@ final class ExtendedAttributes {
       CLibrary.find("removexattr", FunctionDescriptor.of(JAVA_INT, ADDRESS, ADDRESS));
 
   private ExtendedAttributes() {}
+
+  static boolean isSupported(Path path) {
+    try (var arena = Arena.ofConfined()) {
+      return call(LIST, arena.allocateFrom(path.toString()), MemorySegment.NULL, 0L) >= 0;
+    }
+  }
 
   /// Omits attributes that this process may not read, but fails if an ACL is unreadable.
   static Map<String, String> readAll(Path path) throws IOException {

@@ -87,7 +87,7 @@ final class LinkedFileWriter {
         }
         // A write clears the setuid bit and capabilities.
         if (!attributes.equals(LocalFileAttributes.read(file))) {
-          LocalFileAttributes.write(file, attributes);
+          LocalFileAttributes.write(file, attributes, /* hiddenAcl= */ false);
         }
         channel.force(true);
       }

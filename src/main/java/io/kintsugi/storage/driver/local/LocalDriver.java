@@ -378,7 +378,22 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   @Override
   public UserFileAttributes readAttributes(String name) throws DriverException {
-    return callOnFile(name, LocalFileAttributes::read);
+    return callOnFile(name, this::attributesOf);
+  }
+
+  private UserFileAttributes attributesOf(PathHandle file) throws IOException {
+    var attributes = LocalFileAttributes.read(file);
+    return mayHideAcl(file) ? attributes.withPossibleAcl() : attributes;
+  }
+
+  /// Returns whether the file is on sshfs, which shows no more than SFTP does.
+  boolean mayHideAcl(PathHandle file) throws IOException {
+    // Most file systems are ruled out here, without reading the mount table.
+    if (ExtendedAttributes.isSupported(file.path())) {
+      return false;
+    }
+    var holder = MountTable.findHolder(Files.readSymbolicLink(file.path()), MountTable.entries());
+    return holder != null && holder.mount().type().equals("fuse.sshfs");
   }
 
   @Override
@@ -390,7 +405,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
           var path = Files.readSymbolicLink(handle.path()).getParent();
           for (; path != null; path = path.getParent()) {
             try (var ancestor = PathHandle.openRoot(path)) {
-              ancestors.add(LocalFileAttributes.read(ancestor));
+              ancestors.add(attributesOf(ancestor));
             }
           }
           return ancestors;
@@ -407,7 +422,8 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
             // Another user may have swapped a new directory for a file.
             LocalFileAttributes.write(
                 file,
-                file.attributes().isDirectory() ? attributes : attributes.withoutPrivileges());
+                file.attributes().isDirectory() ? attributes : attributes.withoutPrivileges(),
+                mayHideAcl(file));
           }
           return true;
         });

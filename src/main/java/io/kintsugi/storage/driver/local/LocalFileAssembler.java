@@ -37,6 +37,7 @@ final class LocalFileAssembler implements StorageDriver.AssembleHandle {
   private final OpenFileRegistry files;
   private long writtenBytes;
   private boolean flushed;
+  private boolean keepsReplaced;
   private @Nullable Instant publishedTime;
 
   LocalFileAssembler(
@@ -107,7 +108,7 @@ final class LocalFileAssembler implements StorageDriver.AssembleHandle {
   public void setAttributes(UserFileAttributes attributes) throws DriverException {
     flushed = false;
     callOnTempFile(handle -> {
-      LocalFileAttributes.write(handle, attributes);
+      LocalFileAttributes.write(handle, attributes, driver.mayHideAcl(handle));
       return true;
     });
   }
@@ -132,6 +133,12 @@ final class LocalFileAssembler implements StorageDriver.AssembleHandle {
   }
 
   @Override
+  public String keepReplaced() {
+    keepsReplaced = true;
+    return temp.name();
+  }
+
+  @Override
   public void publish() throws DriverException {
     flush();
     var time = callOnTempFile(handle -> handle.attributes().lastModifiedTime().toInstant());
@@ -142,8 +149,11 @@ final class LocalFileAssembler implements StorageDriver.AssembleHandle {
         root -> {
           driver.foldedNames(root).requireNoConflict(name);
           try (var parent = root.openParent(name)) {
-            return Files.move(
-                parent.entry(temp.name()), parent.entry(name), ATOMIC_MOVE, REPLACE_EXISTING);
+            if (!keepsReplaced || !parent.exchange(temp.name(), name)) {
+              Files.move(
+                  parent.entry(temp.name()), parent.entry(name), ATOMIC_MOVE, REPLACE_EXISTING);
+            }
+            return true;
           }
         });
     publishedTime = time;

@@ -27,14 +27,17 @@ final class LocalFileAttributes {
   }
 
   /// The steps are ordered so that a refused one leaves less access, never more.
-  static void write(PathHandle file, UserFileAttributes attributes) {
+  ///
+  /// @param hiddenAcl whether the file may have inherited an ACL that cannot be removed
+  static void write(PathHandle file, UserFileAttributes attributes, boolean hiddenAcl) {
     var path = file.path();
     boolean sameGroup = trySet(path, "unix:gid", attributes.gid());
     boolean sameOwner = trySet(path, "unix:uid", attributes.uid());
     setExtended(path, attributes, name -> !UserFileAttributes.isAcl(name));
     // An ACL inherited from the directory would take effect with the mode's group bits.
     ExtendedAttributes.remove(path, UserFileAttributes.POSIX_ACL);
-    trySet(path, "unix:mode", attributes.safeMode(sameOwner, sameGroup));
+    int mode = attributes.safeMode(sameOwner, sameGroup);
+    trySet(path, "unix:mode", hiddenAcl ? UserFileAttributes.limitMask(mode) : mode);
     if (sameGroup) {
       setExtended(
           path,

@@ -20,9 +20,16 @@ import org.jspecify.annotations.Nullable;
 /// may hang while the server is down.
 public final class MountedDriver extends LocalDriver {
   private final @Nullable Path mountPoint;
+  private final boolean mayHaveAcls;
 
   public MountedDriver(MountSettings settings) {
+    this(settings, /* mayHaveAcls= */ true);
+  }
+
+  /// @param mayHaveAcls false if the operator has declared that the mount hides none
+  public MountedDriver(MountSettings settings, boolean mayHaveAcls) {
     super(settings.path());
+    this.mayHaveAcls = mayHaveAcls;
     var point = settings.mountPoint();
     mountPoint = point == null ? null : point.toAbsolutePath().normalize();
   }
@@ -111,6 +118,11 @@ public final class MountedDriver extends LocalDriver {
         root().toString(),
         false,
         path -> ErrnoMapper.callIo("", () -> Files.getLastModifiedTime(Path.of(path))));
+  }
+
+  @Override
+  boolean mayHideAcl(PathHandle file) throws IOException {
+    return mayHaveAcls && super.mayHideAcl(file);
   }
 
   /// Some servers report times in whole seconds.

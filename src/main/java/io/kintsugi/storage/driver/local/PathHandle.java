@@ -157,6 +157,11 @@ final class PathHandle implements AutoCloseable {
     return DescriptorCalls.deviceOffsetOf(descriptor, entry(name));
   }
 
+  /// Swaps two entries of this directory, or returns false.
+  boolean exchange(String first, String second) throws IOException {
+    return DescriptorCalls.exchange(descriptor, entry(first), entry(second));
+  }
+
   /// Returns whether this file has further hard links, which may be outside the root.
   boolean hasOtherNames() throws IOException {
     return !attributes().isDirectory() && (Integer) Files.getAttribute(path, "unix:nlink") > 1;

@@ -19,9 +19,6 @@ import org.slf4j.LoggerFactory;
 final class SftpFileAttributes {
   private static final Logger LOG = LoggerFactory.getLogger(SftpFileAttributes.class);
 
-  private static final int GROUP_BITS = 0070;
-  private static final int OTHER_BITS = 0007;
-
   private final boolean mayHaveAcls;
 
   SftpFileAttributes(boolean mayHaveAcls) {
@@ -37,8 +34,7 @@ final class SftpFileAttributes {
         stat.getFlags().contains(SftpClient.Attribute.UidGid)
             ? new UserFileAttributes(mode, stat.getUserId(), stat.getGroupId(), Map.of())
             : UserFileAttributes.ofMode(mode);
-    // An ACL with an empty mask has no effect.
-    return mayHaveAcls && (mode & GROUP_BITS) != 0 ? attributes.withUnknownAcl() : attributes;
+    return mayHaveAcls ? attributes.withPossibleAcl() : attributes;
   }
 
   void write(SftpClient client, String path, UserFileAttributes attributes) throws IOException {
@@ -57,7 +53,7 @@ final class SftpFileAttributes {
                 && trySet(client, path, new Attributes().owner(current.getUserId(), gid)));
     int mode = attributes.safeMode(sameOwner, sameGroup);
     if (mayHaveAcls) {
-      mode &= ~GROUP_BITS | ((mode & OTHER_BITS) << 3);
+      mode = UserFileAttributes.limitMask(mode);
     }
     trySet(client, path, new Attributes().perms(mode));
   }

@@ -34,10 +34,20 @@ import org.jspecify.annotations.Nullable;
 final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection> {
   private final SmbSettings settings;
   private final LoginGate loginGate;
+  private volatile boolean requireEncryption;
+  private volatile boolean encryptionOffered;
 
   SmbConnectionFactory(SmbSettings settings, LoginGate loginGate) {
     this.settings = settings;
     this.loginGate = loginGate;
+    requireEncryption = settings.requireEncryption();
+  }
+
+  boolean pinEncryption() {
+    if (encryptionOffered) {
+      requireEncryption = true;
+    }
+    return requireEncryption;
   }
 
   /// Creates one client per connection, because an SMBJ client shares a single connection per host.
@@ -71,8 +81,10 @@ final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection
     var client = newClient(sockets, validator);
     try {
       var connection = client.connect(settings.host(), settings.port());
-      // SMBJ would silently continue without encryption.
-      if (settings.requireEncryption() && !connection.getConnectionContext().supportsEncryption()) {
+      if (connection.getConnectionContext().supportsEncryption()) {
+        encryptionOffered = true;
+      } else if (requireEncryption) {
+        // SMBJ would silently continue without encryption.
         throw new DriverException(
             new DriverError.Misconfigured(
                 "", "encrypt is set, but the server does not offer encryption"));

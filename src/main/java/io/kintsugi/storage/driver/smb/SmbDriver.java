@@ -55,6 +55,7 @@ public final class SmbDriver implements StorageDriver {
   private final boolean hasAcls;
   private final SmbEntryLookup entries;
   private final LoginGate loginGate = new LoginGate();
+  private final SmbConnectionFactory connectionFactory;
   private final ConnectionPool<SmbConnection> pool;
   private final Semaphore readAheadPermits = new Semaphore(ReadAheadBuffer.MAX_STREAMS);
 
@@ -75,7 +76,13 @@ public final class SmbDriver implements StorageDriver {
     this.settings = settings;
     this.hasAcls = hasAcls;
     entries = new SmbEntryLookup(settings.root());
-    pool = new ConnectionPool<>(settings.pool(), new SmbConnectionFactory(settings, loginGate));
+    connectionFactory = new SmbConnectionFactory(settings, loginGate);
+    pool = new ConnectionPool<>(settings.pool(), connectionFactory);
+  }
+
+  @Override
+  public boolean pinEncryption() {
+    return connectionFactory.pinEncryption();
   }
 
   @Override

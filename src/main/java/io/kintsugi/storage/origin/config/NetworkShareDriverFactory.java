@@ -27,7 +27,10 @@ public final class NetworkShareDriverFactory {
     driverFactory
         .register(
             OriginKind.NFS,
-            (definition, _) -> new MountedDriver(mountSettings(definition.settings())))
+            (definition, _) ->
+                new MountedDriver(
+                    mountSettings(definition.settings()),
+                    parseBoolean(definition.settings(), "acls", true)))
         .register(
             OriginKind.SFTP,
             (definition, credentials) ->

@@ -57,13 +57,19 @@ public final class FileQuarantine {
 
   /// Moves a file that is being removed to quarantine, which needs no extra space. Blocks.
   static void move(FileOrigin origin, String path) throws DriverException {
+    move(origin, path, path);
+  }
+
+  /// Moves a file that was at `path` to quarantine, and returns its place there. Blocks.
+  public static String move(FileOrigin origin, String from, String path) throws DriverException {
     createDirectory(origin);
     var name = uniquePath(origin, path);
-    origin.driver().move(path, name);
+    origin.driver().move(from, name);
     if (origin.hasDirectories()) {
       origin.directories().syncParents(name);
       origin.driver().flushDirectory(DIRECTORY);
     }
+    return name;
   }
 
   /// The directory is private, because a file may have been protected only by its parents. Blocks.

@@ -206,30 +206,42 @@ public final class RegistryRequestHandler {
                             .check(definition, driver, registry.transitionTo(definition))
                             .compose(_ -> preflightCheck.survey(definition, driver))
                             .map(accept)
-                            .compose(_ ->
-                                classes.assignAndRun(
-                                    id,
-                                    request.storageClass(),
-                                    () -> registry.save(definition, request.credentials(), 0)))
                             .onFailure(_ -> preflightCheck.closeQuietly(driver))
-                            .compose(version -> {
-                              var entry = new OriginRegistryEntry(definition, version);
-                              registry.add(entry);
-                              LOG.info(
-                                  "Origin added origin={} location={}",
-                                  id,
-                                  DriverFactory.location(definition));
-                              return entry
-                                  .update(definition, request.credentials(), version)
-                                  .compose(_ -> directory.adopt(id))
-                                  .onFailure(_ -> preflightCheck.closeQuietly(driver))
-                                  .compose(_ -> deployIfOwned(entry, driver))
-                                  .onFailure(cause ->
-                                      entry.onDeployFailed(KintsugiException.from(cause).text()));
-                            })))
+                            .compose(_ ->
+                                saveAndDeploy(pinEncryption(definition, driver), request, driver))))
         .compose(_ -> awaitJournal(definition))
         .compose(_ -> views.build(id))
         .map(view -> view.withChecks(findings));
+  }
+
+  /// Remembers a server's offer to encrypt, which someone on the network could otherwise hide
+  /// later.
+  private static OriginDefinition pinEncryption(OriginDefinition definition, StorageDriver driver) {
+    var settings = new HashMap<>(definition.settings());
+    if (!settings.containsKey("encrypt") && driver.pinEncryption()) {
+      settings.put("encrypt", "true");
+    }
+    return definition.toBuilder().settings(settings).build();
+  }
+
+  private Future<Void> saveAndDeploy(
+      OriginDefinition definition, CreateOrigin request, StorageDriver driver) {
+    var id = definition.id();
+    return classes
+        .assignAndRun(
+            id, request.storageClass(), () -> registry.save(definition, request.credentials(), 0))
+        .onFailure(_ -> preflightCheck.closeQuietly(driver))
+        .compose(version -> {
+          var entry = new OriginRegistryEntry(definition, version);
+          registry.add(entry);
+          LOG.info("Origin added origin={} location={}", id, DriverFactory.location(definition));
+          return entry
+              .update(definition, request.credentials(), version)
+              .compose(_ -> directory.adopt(id))
+              .onFailure(_ -> preflightCheck.closeQuietly(driver))
+              .compose(_ -> deployIfOwned(entry, driver))
+              .onFailure(cause -> entry.onDeployFailed(KintsugiException.from(cause).text()));
+        });
   }
 
   /// Waits until a rebuild would find a remote origin's address and credentials. It runs after the

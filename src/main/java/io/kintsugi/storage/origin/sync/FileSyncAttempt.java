@@ -13,6 +13,7 @@ import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.support.PathValidator;
 import io.kintsugi.storage.origin.file.AttributeInheritance;
+import io.kintsugi.storage.origin.file.FileQuarantine;
 import io.kintsugi.storage.origin.file.FileStat;
 import io.kintsugi.storage.origin.io.IoTask;
 import io.kintsugi.storage.origin.runtime.FileOrigin;
@@ -22,6 +23,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// One attempt to write a new version of a file: assemble, flush, read back, publish and cache its
 /// chunk index. A failure before publishing leaves the old version unchanged.
@@ -29,6 +32,8 @@ import org.jspecify.annotations.Nullable;
 /// Backends that cannot read unpublished data, such as S3, are read back immediately after
 /// publishing.
 final class FileSyncAttempt {
+  private static final Logger LOG = LoggerFactory.getLogger(FileSyncAttempt.class);
+
   /// The version being replaced.
   ///
   /// @param fingerprint null if the file did not exist
@@ -216,6 +221,8 @@ final class FileSyncAttempt {
             request.path(),
             request.epoch(),
             () -> {
+              var keptPath = file.keepReplaced();
+              var checked = keptPath == null ? null : findEntry(request.path());
               requireBaseUnchanged();
               if (origin.hasDirectories()) {
                 origin.directories().syncParents(request.path());
@@ -225,9 +232,40 @@ final class FileSyncAttempt {
               FileStat.expectTarget(file, base.fingerprint());
               file.publish();
               origin.driver().flushDirectory(PathValidator.parent(request.path()));
+              if (keptPath != null) {
+                disposeOfReplaced(keptPath, checked);
+              }
               return true;
             })
         .mapEmpty();
+  }
+
+  /// Removes the replaced file, or quarantines it if another program has touched it since the last
+  /// check. The tag cannot tell, because the rename has changed it.
+  private void disposeOfReplaced(String keptPath, StorageDriver.@Nullable Entry checked)
+      throws DriverException {
+    boolean open = origin.driver().isOpenForWriting(keptPath);
+    var kept = findEntry(keptPath);
+    if (kept == null) {
+      return;
+    }
+    if (!open
+        && checked != null
+        && kept.sizeBytes() == checked.sizeBytes()
+        && kept.modified().equals(checked.modified())) {
+      origin.driver().remove(keptPath);
+    } else {
+      var backup = FileQuarantine.move(origin, keptPath, request.path());
+      LOG.warn(
+          "File was written while it was being replaced origin={} path={} backup={}",
+          origin.id(),
+          request.path(),
+          backup);
+    }
+  }
+
+  private StorageDriver.@Nullable Entry findEntry(String path) throws DriverException {
+    return IoTask.nullIfMissing(() -> origin.driver().stat(path));
   }
 
   private void setModifiedTime(StorageDriver.AssembleHandle file) throws DriverException {

@@ -3,6 +3,7 @@ package io.kintsugi.storage.driver.local;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.common.filesystem.MountTable;
+import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.storage.driver.DirectoryWalker;
 import io.kintsugi.storage.driver.DriverConformance;
 import io.kintsugi.storage.driver.DriverError;
@@ -12,7 +13,10 @@ import io.kintsugi.storage.driver.SshfsMount;
 import io.kintsugi.storage.driver.StorageDriver;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -78,6 +82,37 @@ class MountedDriverIT extends DriverConformance {
     driver.createSmall("x", new byte[1]);
     assertThat(driver.watch("", _ -> {})).isNull();
     assertThat(driver.stat("x").tag()).isNull();
+  }
+
+  @Test
+  void groupBitsOnSshfsMayBeTheMaskOfAHiddenAcl() throws Exception {
+    driver.createRoot();
+    driver.createSmall("x", new byte[1]);
+    Files.setAttribute(localRoot().resolve("x"), "unix:mode", 0660);
+    var shown = driver.readAttributes("x");
+    assertThat(shown.safeMode(true, true)).isEqualTo(0600);
+    // The mount is below the root of this one.
+    try (var above = new LocalDriver(directory)) {
+      assertThat(above.readAttributes("mount/" + root + "/x")).isEqualTo(shown);
+    }
+
+    var withoutAcl = new UserFileAttributes(0664, shown.uid(), shown.gid(), Map.of());
+    try (var file = driver.createPrivateReplacing("copy", 0)) {
+      file.setAttributes(withoutAcl);
+      file.publish();
+    }
+    driver.writeAttributes("x", withoutAcl);
+    assertThat(List.of(permissions("copy"), permissions("x"))).containsOnly("rw-r--r--");
+
+    var settings = new MountSettings(mount.mountPoint().resolve(root), mount.mountPoint());
+    try (var declared = new MountedDriver(settings, /* mayHaveAcls= */ false)) {
+      declared.writeAttributes("x", withoutAcl);
+      assertThat(declared.readAttributes("x")).isEqualTo(withoutAcl);
+    }
+  }
+
+  private String permissions(String name) throws Exception {
+    return PosixFilePermissions.toString(Files.getPosixFilePermissions(localRoot().resolve(name)));
   }
 
   @Test
