@@ -8,7 +8,6 @@ import io.kintsugi.contract.importer.SiteFeedContract.FeedCursor;
 import io.kintsugi.contract.importer.SiteFeedContract.ReadSiteChanges;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteChanges;
 import io.kintsugi.core.changelog.ChangeKind;
-import io.kintsugi.metadata.catalog.cluster.SiteClocks;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SynchronousReplication;
 import io.vertx.core.Future;

@@ -13,6 +13,7 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.metadata.catalog.changelog.SiteClocks;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;

@@ -17,9 +17,6 @@ import org.jspecify.annotations.Nullable;
 /// @param policy null if no statement is left
 /// @param block empty if the bucket has none
 record SourcePolicy(@Nullable String policy, String block, List<String> notes) {
-  private static final String RESTRICTED =
-      "It is public, but RestrictPublicBuckets was turned on here, because the AWS account may block public access. If the bucket is meant to be public, turn that off ('aws s3api put-public-access-block --bucket %s').";
-
   static SourcePolicy of(
       String bucket, String text, String block, boolean anonymousOnly, boolean fromAws) {
     var translated = PolicyTranslator.translate(bucket, text, anonymousOnly);
@@ -33,7 +30,9 @@ record SourcePolicy(@Nullable String policy, String block, List<String> notes) {
       var flags = new HashSet<>(present.flags());
       flags.add(RESTRICT_PUBLIC_BUCKETS);
       var notes = new ArrayList<>(translated.omissions());
-      notes.add(RESTRICTED.formatted(bucket));
+      notes.add(
+          "It is public, but RestrictPublicBuckets was turned on here, because the AWS account may block public access. If the bucket is meant to be public, turn that off ('aws s3api put-public-access-block --bucket %s')."
+              .formatted(bucket));
       return new SourcePolicy(policy, new PublicAccessBlock(flags).encode(), notes);
     }
     var kept =

@@ -1,4 +1,4 @@
-package io.kintsugi.metadata.catalog.cluster;
+package io.kintsugi.metadata.catalog.changelog;
 
 import io.kintsugi.contract.catalog.CatalogClockContract.AdoptClock;
 import io.kintsugi.contract.catalog.CatalogClockContract.ClockLag;
@@ -12,8 +12,8 @@ import io.vertx.sqlclient.SqlConnection;
 import java.time.Instant;
 import java.util.Objects;
 
-/// Carries the [TrustedTime] and the [ClockLags] of a primary over to its replica, whose objects
-/// have the dates of the primary's clock.
+/// Carries the trusted time and the clock lags of a primary over to its replica, whose objects have
+/// the dates of the primary's clock.
 public final class SiteClocks {
   private static final String READ =
       """
@@ -66,7 +66,7 @@ public final class SiteClocks {
     return row.getOffsetDateTime(column).toInstant();
   }
 
-  static Future<?> adopt(SqlConnection tx, AdoptClock other) {
+  public static Future<?> adopt(SqlConnection tx, AdoptClock other) {
     return Database.run(tx, HOLD_BACK, other.behindMillis())
         .compose(_ -> SequentialFutures.forEach(other.lags(), lag -> add(tx, lag)));
   }
