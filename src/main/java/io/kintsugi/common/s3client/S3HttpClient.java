@@ -273,6 +273,7 @@ public final class S3HttpClient {
       Function<HttpClientResponse, Future<T>> bodyReader,
       Function<T, S3ClientResponse> toResponse,
       Attempts attempts) {
+    var signedWith = new SigningInputs(region, skew);
     return exchange(request, bodyReader, attempts)
         .transform(result -> {
           var response = result.succeeded() ? toResponse.apply(result.result()) : null;
@@ -281,7 +282,7 @@ public final class S3HttpClient {
               && !closed
               && attempts.remainingMillis() > 0
               && (response != null
-                  ? applyCorrections(response)
+                  ? applyCorrections(response) || isOutdated(signedWith, response)
                   : !request.once()
                       && request.isRetryable()
                       && (endpointReset || isConnectionLost(result.cause())))) {
@@ -520,6 +521,14 @@ public final class S3HttpClient {
     response.endHandler(_ ->
         promise.tryComplete(new S3ClientResponse(response.statusCode(), response.headers(), body)));
     return promise.future();
+  }
+
+  private record SigningInputs(String region, Duration skew) {}
+
+  /// Returns whether a request may have failed for what the response to another one has corrected.
+  private boolean isOutdated(SigningInputs signedWith, S3ClientResponse response) {
+    return (response.status() == 400 || response.status() == 403)
+        && !signedWith.equals(new SigningInputs(region, skew));
   }
 
   /// Adopts the endpoint, region or time from an error response. Returns whether any changed.

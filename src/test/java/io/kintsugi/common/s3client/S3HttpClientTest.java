@@ -21,6 +21,7 @@ import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpClosedException;
 import io.vertx.core.http.HttpMethod;
+import io.vertx.core.http.HttpServerRequest;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.net.URI;
@@ -31,9 +32,12 @@ import java.time.Instant;
 import java.time.LocalDateTime;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Random;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterAll;
@@ -342,6 +346,33 @@ class S3HttpClientTest {
     driver.identity();
     assertThat(server.requests).as("one request twice, then the next").hasSize(3);
     write("objects/0a1/x", SMALL);
+  }
+
+  @Test
+  void repeatsEveryRequestThatWasSignedBeforeTheClockWasAdopted() throws Exception {
+    write("objects/0a1/x", SMALL);
+    var serverTime = Instant.now().plus(Duration.ofHours(5)).atOffset(ZoneOffset.UTC);
+    var held = new ArrayList<HttpServerRequest>();
+    server.interceptor =
+        request -> {
+          if (held.size() == 2) {
+            return false;
+          }
+          request
+              .response()
+              .putHeader("date", DateTimeFormatter.RFC_1123_DATE_TIME.format(serverTime));
+          held.add(request);
+          if (held.size() == 2) {
+            held.forEach(each -> FakeS3.error(each, 403, "RequestTimeTooSkewed"));
+          }
+          return true;
+        };
+    Callable<Long> stat = () -> driver.stat("objects/0a1/x").sizeBytes();
+    try (var threads = Executors.newFixedThreadPool(2)) {
+      for (var size : threads.invokeAll(List.of(stat, stat))) {
+        assertThat(size.get()).isEqualTo(SMALL.length);
+      }
+    }
   }
 
   @Test
