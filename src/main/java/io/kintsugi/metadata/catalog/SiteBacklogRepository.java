@@ -43,7 +43,8 @@ final class SiteBacklogRepository {
   private static final List<AbsenceRule> RULES = List.of(AbsenceRule.values());
 
   /// Finding a key again does not end the delay after its last failure. A key that is named for two
-  /// lanes gets `changed`, which sorts before `found`.
+  /// lanes gets `changed`, which sorts before `found`. A time from before a step back of the clock
+  /// becomes unknown.
   private static final String ADD =
       """
       INSERT INTO site_backlog AS b (lane, bucket, key, since, absence, scan, due)
@@ -53,7 +54,9 @@ final class SiteBacklogRepository {
           AS i(lane text, bucket text, key text, since text, absence int, scan text)
        GROUP BY bucket, key, lane = 'comparison'
       ON CONFLICT (bucket, key, (lane = 'comparison')) DO UPDATE
-         SET revision = b.revision + 1, since = least(b.since, excluded.since),
+         SET revision = b.revision + 1,
+             since = CASE WHEN b.since > now() + interval '1 minute' THEN 'epoch'
+                          ELSE least(b.since, excluded.since) END,
              absence = greatest(b.absence, excluded.absence), scan = excluded.scan,
              lane = CASE WHEN excluded.lane = 'found' OR b.lane = 'full' THEN b.lane
                          ELSE excluded.lane END,

@@ -90,6 +90,10 @@ final class ClockRepository {
           shorten("tree_verification", "lease_until", "1 minute", "true"),
           shorten("tree_write_intent", "due", "2 minutes", "true"),
           update("heal_task", "due = now()", "state = 'open' AND due > now() + interval '65 min'"),
+          update(
+              "site_backlog", "due = now()", "isfinite(due) AND due > now() + interval '65 min'"),
+          // Once the clock had passed such a time, a replica would seem complete up to it.
+          update("site_backlog", "since = 'epoch'", "since > now() + interval '1 minute'"),
           // The counters may have taken these deadlines for past ones.
           """
           DO $$ BEGIN

@@ -85,6 +85,22 @@ class ClockRepositoryIT {
   }
 
   @Test
+  void replicaRetriesAKeyFromTheFutureAndForgetsItsTime() {
+    catalog.sql(
+        """
+        INSERT INTO site_backlog (lane, bucket, key, since, absence, due)
+        VALUES ('changed', 'bbb', 'failed', %1$s, 1, %1$s), ('changed', 'paused', 'k', now(), 1, 'infinity')
+        """
+            .formatted(AHEAD));
+    catalog.sql("UPDATE clock_mark SET latest = " + AHEAD);
+
+    correct();
+
+    assertThat(countInFuture("site_backlog", "due")).as("the paused bucket").isOne();
+    assertThat(catalog.sql("SELECT count(*) FROM site_backlog WHERE since = 'epoch'")).isOne();
+  }
+
+  @Test
   void healTaskFromTheFutureIsCountedOnce() {
     catalog.sql(
         "INSERT INTO heal_task (write_id, cause, priority, mode, redundancy, due)"

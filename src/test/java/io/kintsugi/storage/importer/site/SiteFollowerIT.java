@@ -710,6 +710,14 @@ class SiteFollowerIT {
     // This is what a step back of the replica's clock leaves.
     catalog.sql("UPDATE site_backlog SET since = since + interval '6 minutes'");
     awaitStatus(status -> status.completeUpTo() == null);
+
+    var revisions = "SELECT sum(revision)::bigint FROM site_backlog";
+    long before = catalog.sql(revisions);
+    change(() -> write("slow", BucketContext.LARGE_BYTES + 1));
+    Awaitility.await().until(() -> catalog.sql(revisions) > before);
+    assertThat(catalog.sql("SELECT count(*) FROM site_backlog WHERE since = 'epoch'"))
+        .as("a later change does not date the missing write")
+        .isOne();
   }
 
   @Test
