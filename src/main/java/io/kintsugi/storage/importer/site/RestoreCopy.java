@@ -266,7 +266,8 @@ final class RestoreCopy extends CopyContext implements RemovalRules {
     if (storageClass != null) {
       attributes.put(VersionAttributes.STORAGE_CLASS, storageClass);
     }
-    if (attributes.get(VersionAttributes.ACL) instanceof String stored) {
+    var stored = attributes.get(VersionAttributes.ACL);
+    if (stored != null) {
       var owner = attributes.get(VersionAttributes.OWNER);
       var acl = AccessControlList.decode(stored).without(reusedNames, owner);
       attributes.put(VersionAttributes.ACL, acl.encode());

@@ -17,6 +17,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -89,7 +90,7 @@ class MountedDriverIT extends DriverConformance {
     driver.createRoot();
     driver.createSmall("x", new byte[1]);
     Files.setAttribute(localRoot().resolve("x"), "unix:mode", 0660);
-    var shown = driver.readAttributes("x");
+    var shown = Objects.requireNonNull(driver.readAttributes("x"));
     assertThat(shown.safeMode(true, true)).isEqualTo(0600);
     // The mount is below the root of this one.
     try (var above = new LocalDriver(directory)) {
