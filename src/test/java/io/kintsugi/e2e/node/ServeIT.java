@@ -174,7 +174,6 @@ class ServeIT {
 
   @Test
   @Order(2)
-  @Tag("long")
   void resticBacksUpOverHttpsWithAKeyLimitedToOneBucket() throws Exception {
     cli("buckets", "add", "backups");
     cli("buckets", "add", "other");
